@@ -21,10 +21,22 @@ fn start(lan: &Lan, host: usize, arguments: &[&str]) -> LineProcess {
 
 #[test]
 fn script_waits_for_an_announced_peer_that_is_slower_than_the_first() {
-    let Some(lan) = create_lan(2) else { return };
+    const ATTEMPTS: usize = 10;
+
+    for _ in 0..ATTEMPTS {
+        let Some(lan) = create_lan(2) else { return };
+        if let Some(result) = get_from_slow_holder(&lan) {
+            return assert_contains(&result.to_string(), "red (found");
+        }
+    }
+    panic!("in all {ATTEMPTS} runs, the holder took longer than a script waits");
+}
+
+/// Returns `None` if the machine was so busy that the script used up the second that it waits.
+fn get_from_slow_holder(lan: &Lan) -> Option<Value> {
     let [mut holder, empty] =
-        [(); 2].map(|()| start(&lan, 2, &["run", "--no-mdns", "--listen", "/ip4/10.99.0.2/tcp/0", "-"]));
-    let mut announcer = LineProcess::start_helper(&lan, 2, "announcer");
+        [(); 2].map(|()| start(lan, 2, &["run", "--no-mdns", "--listen", "/ip4/10.99.0.2/tcp/0", "-"]));
+    let mut announcer = LineProcess::start_helper(lan, 2, "announcer");
     for node in [&holder, &empty] {
         announcer.send_line(&node.wait_for("listening ").replace("listening", "_p2p._udp.local."));
     }
@@ -34,7 +46,7 @@ fn script_waits_for_an_announced_peer_that_is_slower_than_the_first() {
     holder.wait_for("kept here only");
     holder.send_signal("STOP");
 
-    let script = start(&lan, 1, &["run", "--json", "--ready", "2m", "-c", "get color"]);
+    let script = start(lan, 1, &["run", "--json", "--ready", "2m", "-c", "get color"]);
     let next = |text: &str| -> Value { serde_json::from_str(&script.wait_for(text)).expect("each line is JSON") };
     let first_peer = next(r#""event":"identified""#);
     // Either the bootstrap or the `get` has started.
@@ -42,9 +54,8 @@ fn script_waits_for_an_announced_peer_that_is_slower_than_the_first() {
     holder.send_signal("CONT");
     let result = next(r#""event":"command_finished""#);
 
-    // A busy machine may need more than the second that a script waits.
     let [start, end] = [&first_peer, &result].map(|event| event["t"].as_f64().expect("each event has a time"));
-    assert!(result.to_string().contains("red (found") || end - start >= 1.0, "{first_peer}\n{result}");
+    (result["outcome"] == "ok" || end - start < 1.0).then_some(result)
 }
 
 #[test]
