@@ -227,8 +227,8 @@ struct Run {
     /// Time limit for each command [default: 2m]
     #[arg(long, value_name = "DUR", value_parser = parse_duration)]
     timeout: Option<Duration>,
-    /// Wait up to DUR for a peer that supports the Kademlia protocol before starting [default: 10s with mDNS, --peer,
-    /// --network or peers saved by --data, otherwise 0]
+    /// Wait up to DUR for a --peer, or else for any DHT server, before starting [default: 10s with mDNS, --peer,
+    /// --network or peers saved by --data, otherwise 0; 3s for a --peer once another server is found]
     #[arg(long, value_name = "DUR", value_parser = parse_duration_or_zero)]
     ready: Option<Duration>,
     #[command(flatten)]

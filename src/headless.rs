@@ -13,7 +13,6 @@ mod help;
 mod mdns_warning;
 mod output;
 mod printer;
-mod ready;
 mod runner;
 mod script;
 mod stdin;
@@ -38,7 +37,9 @@ use tokio::{
 
 use crate::{
     lifecycle::{self, Error, ExitReason},
-    metrics, stderr,
+    metrics,
+    ready::{Readiness, ReadyLimit, has_found_peer},
+    stderr,
 };
 use kadscope_engine::{
     command::ScreenFormat,
@@ -52,7 +53,6 @@ use kadscope_engine::{
 };
 use output::{Output, OutputFailure};
 use printer::{Printer, ResultFormat};
-use ready::{PeerSources, has_found_peer, wait_until_ready};
 use runner::{Attachment, RunState, Runner};
 use script::ScriptLines;
 use stdin::spawn_stdin_reader;
@@ -73,11 +73,7 @@ pub struct Config {
     /// Whether to print every event as a JSON line instead of printing results.
     pub json: bool,
     pub command_timeout: Duration,
-    /// How long to wait for the first peer.
-    pub ready_timeout: Duration,
-    /// Whether to wait for all of `ready_timeout` even if no configured peer can be reached, since they may start
-    /// later.
-    pub waits_for_late_peers: bool,
+    pub ready: ReadyLimit,
     pub record: Option<RecordingOptions>,
     pub metrics: Option<metrics::Listener>,
     pub render_screen: RenderScreen,
@@ -96,7 +92,7 @@ pub struct AttachConfig {
 ///
 /// # Errors
 /// Returns an error if the script is invalid, the session fails, or the output cannot be written.
-pub async fn run(config: Config) -> Result<ExitReason, Error> {
+pub async fn run(mut config: Config) -> Result<ExitReason, Error> {
     let is_lecture = matches!(config.script, ScriptSource::Lecture(_));
     let quiz_answers = if is_lecture { Some(spawn_stdin_reader(|_| true)?) } else { None };
 
@@ -117,8 +113,7 @@ pub async fn run(config: Config) -> Result<ExitReason, Error> {
 
     let mut stop_signal = pin!(session::shutdown_signal()?);
     let output = Output::spawn(io::stdout())?;
-    let peer_sources =
-        if config.waits_for_late_peers { PeerSources::UNLIMITED } else { PeerSources::new(&config.session) };
+    let readiness = Readiness::new(&mut config.session, config.ready);
 
     let (session, (progress, mut warnings)) =
         lifecycle::start_session(config.session, config.record.as_ref(), |hub| subscribe(hub, &output, config.json))?;
@@ -155,11 +150,11 @@ pub async fn run(config: Config) -> Result<ExitReason, Error> {
             if let ScriptLines::Piped(commands) = &mut script {
                 commands.wait().await?;
                 if has_only_mdns && !observed.read(has_found_peer) {
-                    let limit = format_exact_duration(config.ready_timeout);
+                    let limit = format_exact_duration(config.ready.duration);
                     stderr::print_message(&format!("waiting up to {limit} for a peer on the local network"));
                 }
             }
-            wait_until_ready(&observed, &hub, demo, config.ready_timeout, peer_sources).await;
+            readiness.wait(&observed, &hub, demo).await;
             runner.run(script).await;
             Ok(())
         } => input_result = result,

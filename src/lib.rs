@@ -35,12 +35,13 @@
 //! | [`certificate`] | | loads the certificates for secure WebSocket |
 //! | [`metrics`] | | exports a node's statistics to Prometheus |
 //! | [`check`] | stderr | checks recorded lookups against the Kademlia rules |
+//! | [`ready`] | stderr | makes a script wait for its peers |
 //! | [`lifecycle`] | terminal stderr identity script metrics check | session startup and shutdown, errors and exit statuses |
-//! | [`app`] | ui keymap view terminal stderr history log safeguard script metrics lifecycle | the interactive event loop: wait, update, draw |
-//! | [`headless`] | lessons report terminal stderr safeguard script metrics lifecycle | runs commands without the interface, here or on another process's node, and prints results as text or JSON Lines |
+//! | [`app`] | ui keymap view terminal stderr history log safeguard script metrics ready lifecycle | the interactive event loop: wait, update, draw |
+//! | [`headless`] | lessons report terminal stderr safeguard script metrics ready lifecycle | runs commands without the interface, here or on another process's node, and prints results as text or JSON Lines |
 //! | [`serve`] | stderr log certificate metrics lifecycle | runs a long-lived node that logs notices and accepts viewers |
 //! | [`compare`] | view stderr script lifecycle | runs the same commands in several demo networks, and tabulates and plots the results |
-//! | [`cli`] | safeguard identity certificate ui view lessons terminal stderr metrics check lifecycle app headless serve compare | turns command-line arguments into a configuration |
+//! | [`cli`] | safeguard identity certificate ui view lessons terminal stderr metrics check ready lifecycle app headless serve compare | turns command-line arguments into a configuration |
 //! | `main` | terminal stderr log check lifecycle app headless serve compare cli | the entry point |
 //!
 //! See `docs/internals/architecture.md` for where to make common changes.
@@ -62,6 +63,7 @@ pub mod lessons;
 pub mod lifecycle;
 pub mod log;
 pub mod metrics;
+pub mod ready;
 pub mod safeguard;
 pub mod script;
 pub mod serve;

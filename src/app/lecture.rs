@@ -12,7 +12,7 @@ use futures::{StreamExt as _, TryStreamExt as _, stream};
 use tokio::{
     select,
     sync::mpsc::UnboundedReceiver,
-    time::{Instant, sleep, timeout},
+    time::{Instant, sleep},
 };
 
 use super::{
@@ -24,6 +24,7 @@ use super::{
 };
 use crate::{
     lifecycle::{self, Error, ExitReason},
+    ready::{Readiness, ReadyLimit},
     stderr::{ProgressLine, print_message},
     ui::{
         Pane, ScreenMode, Script, Source, Ui, UiOptions,
@@ -108,8 +109,7 @@ pub struct Config {
     pub script: StartupScript,
     pub page: PageOptions,
     pub record: Option<RecordingOptions>,
-    /// How long to wait for the first peer.
-    pub ready: Duration,
+    pub ready: ReadyLimit,
     /// The time limit for each step.
     pub timeout: Duration,
 }
@@ -182,7 +182,7 @@ async fn export_page(
     links: Option<Links>,
     stop: impl Future<Output = Result<ExitReason, Error>>,
 ) -> Result<ExitReason, Error> {
-    let Config { session, script, page: options, record, ready, timeout } = config;
+    let Config { mut session, script, page: options, record, ready, timeout } = config;
     options.check_extension()?;
     let script = match script {
         StartupScript::File(path) if path.as_os_str() == "-" => {
@@ -199,6 +199,7 @@ async fn export_page(
         lesson @ StartupScript::Lesson(_) => lesson.load(&session)?,
     };
 
+    let readiness = Readiness::new(&mut session, ready).expecting_late_peer();
     let (Session { mut task, observed, demo, commands }, progress) =
         lifecycle::start_session(session, record.as_ref(), |hub| Ok(hub.subscribe_progress()))?;
     let hub = commands.hub.clone();
@@ -218,7 +219,7 @@ async fn export_page(
     let result = select! {
         biased;
         end = stop => end,
-        played = presenter.play(ready, timeout) => match played {
+        played = presenter.play(readiness, timeout) => match played {
             Ok(page) => options.save(&page, links),
             Err(error) => Err(options.error(&error.to_string())),
         },
@@ -257,10 +258,8 @@ struct Presenter {
 }
 
 impl Presenter {
-    async fn play(mut self, ready_timeout: Duration, step_timeout: Duration) -> Result<Page, StepTimeout> {
-        // These channels close only if the session fails, which the caller reports.
-        let _ = self.display.demo.wait_for(|demo| !demo.is_starting()).await;
-        let _ = timeout(ready_timeout, self.display.node.wait_for(|state| state.buckets.entry_count() > 0)).await;
+    async fn play(mut self, readiness: Readiness, step_timeout: Duration) -> Result<Page, StepTimeout> {
+        readiness.wait(&self.observed, &self.commands.hub, self.display.demo.clone()).await;
 
         let mut page = Page::default();
         let mut status = ProgressLine::new();

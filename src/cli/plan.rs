@@ -18,6 +18,7 @@ use crate::{
     lessons,
     lifecycle::{Error, ExitReason},
     metrics::Listener,
+    ready::ReadyLimit,
     serve,
     ui::Script,
     view::export::html::course::Chapter,
@@ -72,6 +73,12 @@ pub(super) enum FrontEnd {
 pub(super) struct Timeouts {
     pub(super) ready: Option<Duration>,
     pub(super) command: Option<Duration>,
+}
+
+impl Timeouts {
+    fn ready_or(self, default: Duration) -> ReadyLimit {
+        ReadyLimit { duration: self.ready.unwrap_or(default), is_explicit: self.ready.is_some() }
+    }
 }
 
 impl Plan {
@@ -163,14 +170,13 @@ impl SessionPlan {
                 runs_without_commands: runs_without_commands || record.is_some() || metrics.is_some(),
                 json,
                 command_timeout: timeouts.command.unwrap_or(DEFAULT_COMMAND_TIMEOUT),
-                ready_timeout: timeouts.ready.unwrap_or(default_ready),
-                waits_for_late_peers: timeouts.ready.is_some(),
+                ready: timeouts.ready_or(default_ready),
                 record,
                 metrics,
                 render_screen: app::headless_screenshot,
             }),
             FrontEnd::Page { script, timeouts, page } => {
-                let ready = timeouts.ready.unwrap_or(default_ready);
+                let ready = timeouts.ready_or(default_ready);
                 let timeout = timeouts.command.unwrap_or(DEFAULT_COMMAND_TIMEOUT);
                 Task::ExportScript(lecture::Config { session, script, page, record, ready, timeout })
             }
@@ -188,7 +194,7 @@ impl FrontEnd {
     pub(super) fn lesson_page(script: StartupScript, path: PathBuf, title: Option<String>) -> Self {
         let chapter = chapters().find(|chapter| built_in_script(chapter.name) == script);
         let page = PageOptions { path, title: title.or(chapter.as_ref().map(Chapter::title)) };
-        Self::Page { script, timeouts: Timeouts { ready: Some(DEFAULT_READY_TIMEOUT), command: None }, page }
+        Self::Page { script, timeouts: Timeouts::default(), page }
     }
 }
 
@@ -207,7 +213,7 @@ fn open_course(directory: PathBuf) -> Result<Task, Error> {
         let Shebang { options, demo, .. } = Shebang::built_in(&script);
         let session = options.into_demo_session(demo.for_page())?;
         let page = PageOptions { path: directory.join(chapter.file_name()), title: Some(chapter.title()) };
-        let ready = DEFAULT_READY_TIMEOUT;
+        let ready = Timeouts::default().ready_or(DEFAULT_READY_TIMEOUT);
         let config = lecture::Config { session, script, page, record: None, ready, timeout: DEFAULT_COMMAND_TIMEOUT };
         pages.push((chapter, config));
     }

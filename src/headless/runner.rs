@@ -24,12 +24,12 @@ use super::{
     RenderScreen,
     help::format_help,
     printer::{Printer, ResultFormat, Stream},
-    ready::wait_for,
     script::ScriptLines,
     stdin::StdinLines,
 };
 use crate::{
     lessons,
+    ready::wait_for,
     report::REPLAY_ONLY_MESSAGE,
     report::{self, SessionView},
     safeguard,

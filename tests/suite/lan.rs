@@ -21,6 +21,7 @@ mod legacy_mdns;
 mod listen_addresses;
 mod mdns_queries;
 mod name_server;
+mod named_peers;
 mod names;
 pub(crate) mod net;
 mod offline;

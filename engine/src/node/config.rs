@@ -5,7 +5,10 @@ use std::{collections::HashSet, fmt, sync::Arc, time::Duration};
 use libp2p::{Multiaddr, identity::Keypair};
 use parking_lot::Mutex;
 
-use super::{Counter, ExitControl, Policy, SavedState, Security, StatisticsSink, SwarmKey, link::PathEnd, transport};
+use super::{
+    Contact, Counter, ExitControl, JoinProgress, JoinSink, Policy, SavedState, Security, StatisticsSink, SwarmKey,
+    link::PathEnd, transport,
+};
 use crate::{
     command::ModeChoice,
     data::{SharedDataDir, cache::Network},
@@ -106,6 +109,7 @@ pub struct Config {
     /// The state that the node saved when it went to sleep, or `None` on its first start.
     pub saved_state: Option<SavedState>,
     pub exit_control: ExitControl,
+    pub join_sink: Option<JoinSink>,
     /// This node's end of the simulated links in a demo network. If it is `None`, no latency is added.
     pub link: Option<PathEnd>,
     /// The demo nodes that are offered to full buckets despite the policy. They are too few to start a storm.
@@ -151,8 +155,22 @@ impl Config {
             spawned_peers: None,
             saved_state: None,
             exit_control: ExitControl::default(),
+            join_sink: None,
             link: None,
         }
+    }
+
+    /// Sums up what has become of each of the `peers`.
+    pub fn join_progress(&self, contact: impl Fn(&Multiaddr) -> Contact) -> JoinProgress {
+        JoinProgress {
+            named: self.named_peers().map(&contact).max(),
+            network: self.network_peers.iter().map(&contact).max(),
+        }
+    }
+
+    /// Returns the entries of `peers` that come from the user.
+    pub(super) fn named_peers(&self) -> impl Iterator<Item = &Multiaddr> {
+        self.peers.iter().filter(|address| !self.network_peers.contains(address))
     }
 
     /// Returns whether the node is cut off from all other processes. Such a node is configured with memory addresses

@@ -5,6 +5,7 @@ mod connected_peer;
 mod connections;
 mod dial;
 mod identify;
+mod joining;
 mod kept_peers;
 mod liveness;
 mod mdns;

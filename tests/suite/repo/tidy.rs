@@ -13,7 +13,7 @@ use std::{
 const RESTRICTED_IDENTIFIERS: &[(&str, &[&str])] = &[
     ("ratatui", &["view", "terminal"]),
     ("Swarm", &["node"]),
-    ("watch", &["app", "headless", "metrics", "demo", "session", "replay"]),
+    ("watch", &["app", "headless", "ready", "metrics", "demo", "session", "replay"]),
 ];
 
 /// Source directories whose `lib.rs` has a module table.

@@ -43,6 +43,8 @@ pub(in crate::node) struct ConnectedPeer {
     pub(super) last_pong: Option<Instant>,
     /// Whether the peer has turned out not to support identify.
     pub(super) has_no_identify: bool,
+    /// Whether the peer serves this DHT, once it has identified itself.
+    pub(super) is_server: Option<bool>,
     /// What the peer has reported through identify, stored for clients that borrow the connection.
     pub(in crate::node) identified: Option<IdentifyInfo>,
     /// The peer's listen addresses if it serves this node's protocol, and empty otherwise.
@@ -61,6 +63,7 @@ impl ConnectedPeer {
             connected_at: Instant::now(),
             last_pong: None,
             has_no_identify: false,
+            is_server: None,
             identified: None,
             forgotten_addresses: None,
             server_addresses: Vec::new(),

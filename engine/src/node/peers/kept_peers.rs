@@ -45,12 +45,7 @@ impl Peers {
 
     /// Returns whether the user has named a peer with `--peer` or `dial`.
     pub(super) fn is_named(&self, ctx: &Context, peer: PeerId) -> bool {
-        let is_configured = ctx
-            .config
-            .peers
-            .iter()
-            .filter(|address| !ctx.config.network_peers.contains(address))
-            .any(|address| self.redials.was_met_at(peer, address));
+        let is_configured = ctx.config.named_peers().any(|address| self.redials.was_met_at(peer, address));
         is_configured || self.dialed.0.contains(&peer)
     }
 

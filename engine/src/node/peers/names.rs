@@ -85,6 +85,11 @@ impl Names {
         self.by_address.get(address).is_some_and(|name| name.is_shared)
     }
 
+    /// Returns the addresses that a bootstrap name has last resolved to.
+    pub(super) fn members(&self, address: &Multiaddr) -> impl Iterator<Item = &Multiaddr> {
+        self.by_address.get(address).into_iter().flat_map(|name| name.members.keys())
+    }
+
     /// Looks for other nodes at once after a dial to a bootstrap address has led back to this node. Returns `false` if
     /// the address is not one of these names.
     pub(super) fn on_reached_self(&mut self, address: &Multiaddr) -> bool {

@@ -29,6 +29,7 @@ use crate::{
     dht::{ChangeCause, Direction, Failure, Multiaddr, NodeEvent, PeerId, Via, peer_id_from_address},
     event::Warning,
     node::{
+        Contact,
         context::Context,
         listeners::Listeners,
         log_target,
@@ -256,6 +257,16 @@ impl Redials {
     /// Returns whether the peer that was last reached through a bootstrap address is still connected.
     pub(super) fn is_connected_through(&self, address: &Multiaddr) -> bool {
         self.entries.get(&Target::Bootstrap(address.clone())).is_some_and(|redial| redial.stage == Stage::Connected)
+    }
+
+    /// Returns the prospects of a bootstrap address whose peer is not connected.
+    pub(super) fn contact(&self, address: &Multiaddr) -> Contact {
+        let Some(redial) = self.entries.get(&Target::Bootstrap(address.clone())) else { return Contact::Unusable };
+        match &redial.reported_failure {
+            Some(failure) if is_permanent_failure(failure) => Contact::Unusable,
+            Some(_) => Contact::Failed,
+            None => Contact::Pending,
+        }
     }
 
     /// Returns the bootstrap address of a running dial, if it is to one.
