@@ -434,6 +434,7 @@ impl Ui {
             Some(Layer::CommandLine) => self.prompt.clear(),
             Some(Layer::Script) if confirmed == Some(Confirmation::EndScript) => self.close_script(),
             Some(Layer::Script) if self.shown_script().is_some_and(Script::is_derailed) => self.close_script(),
+            Some(Layer::Script) if self.script().is_some_and(Script::is_tour_offer) => self.close_script(),
             Some(Layer::Script) => {
                 self.status.pending_confirmation = Some(Confirmation::EndScript);
                 let script_kind = self.script.as_ref().map_or("script", Script::kind);

@@ -300,7 +300,7 @@ impl Ui {
             (ScriptCommand::Tour, _) if demo.ids.is_none() && Script::suits_tour(&state.session) => {
                 self.play_script(Script::tour(&state.position));
             }
-            (ScriptCommand::Tour, _) => self.play_script(Script::tour_offer()),
+            (ScriptCommand::Tour, _) => self.play_script(Script::tour_offer(self.now)),
             (ScriptCommand::Restart, Some(script))
                 if script.has_spent_its_network() && !script.is_affected_by(self.deviations.made()) =>
             {
@@ -318,7 +318,7 @@ impl Ui {
     /// Closes the script, but keeps it so that `script again` can restart it.
     pub(super) fn close_script(&mut self) {
         if let Some(script) = &mut self.script {
-            self.status.message = Some(script.end_message());
+            self.status.message = (!script.is_tour_offer()).then(|| script.end_message());
             script.close();
         }
     }

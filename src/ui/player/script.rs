@@ -209,12 +209,17 @@ impl Script {
     }
 
     /// Creates a single caption that offers the tour in its own network.
-    pub(super) fn tour_offer() -> Self {
+    pub(super) fn tour_offer(now: Timestamp) -> Self {
         Self {
             origin: ScriptOrigin::Tour,
             next_lesson: Some(lessons::TOUR_NAME),
+            cooldown_until: Some(now.after(NEXT_LESSON_COOLDOWN)),
             ..Self::new(&[TOUR_OFFER, "#! show all"])
         }
+    }
+
+    pub(in crate::ui) fn is_tour_offer(&self) -> bool {
+        self.next_lesson == Some(lessons::TOUR_NAME)
     }
 
     /// Creates the guided tour for a node at `position`. It ends by offering the first lesson.

@@ -750,3 +750,19 @@ fn quiz_of_a_lesson_outlasts_other_commands() {
     harness.type_line("0");
     assert_eq!(harness.ui.suggested_script_line(), Some("put a b"));
 }
+
+#[test]
+fn offer_of_the_tour_ignores_a_double_enter_and_closes_on_one_esc() {
+    let mut harness = Harness::new();
+    harness.state.session.disjoint_paths = true;
+    harness.update(Action::Paste("tour".to_owned()));
+    harness.update(Action::Submit);
+    assert!(harness.ui.script().is_some_and(Script::is_tour_offer));
+    assert_eq!(harness.ui.script().and_then(Script::offered_lesson), None);
+
+    harness.now += Duration::from_secs(2);
+    harness.perform(Action::Tick);
+    assert_eq!(harness.ui.script().and_then(Script::offered_lesson), Some(lessons::TOUR_NAME));
+    harness.update(Action::Back);
+    assert_eq!(harness.caption(), None);
+}
