@@ -121,6 +121,8 @@ fn node_on_127_0_0_1_stays_apart_beside_an_address_without_carrier() {
     wait_for_peers(&terminals);
     terminals[0].run("put foo bar", "acknowledged by 1 of 1 peer");
     by_hand.wait_for("Peers · 2 by mDNS");
+    by_hand.wait_for("All buckets are empty");
+    by_hand.wait_for("Queries need a peer in the routing table.");
 }
 
 #[test]
@@ -216,4 +218,12 @@ mod slow {
         let rules = lan.command(1, "nft").arg("list ruleset").run_to_end().expect("failed to run nft");
         assert_contains(&String::from_utf8_lossy(&rules.stdout), "counter packets 0 ");
     }
+}
+
+#[test]
+fn lone_node_advises_only_a_peer_that_can_join() {
+    let Some(lan) = machine_with_only_loopback() else { return };
+    let terminal = start_tui(&lan, 1, &["--protocol", "/a/kad/1"]);
+    terminal.wait_for("run `kadscope --protocol /a/kad/1`");
+    terminal.wait_for("another terminal.");
 }

@@ -80,8 +80,10 @@ fn hint(scene: &Scene) -> String {
     } else if let Some(ids) = scene.demo.ids {
         let key = ids.format(ids.size() / 2);
         return format!("Type `put {key} hello`, then `get {key}`.");
-    } else if !has_map(scene) && state.session.mdns && !state.session.is_demo() {
-        "Looking for peers with mDNS. To start one, run `kadscope` in another terminal, or on another machine in this network."
+    } else if !has_map(scene)
+        && let Some(advice) = state.advise_on_second_node()
+    {
+        return format!("Looking for peers with mDNS. To start one, {}.", text::escape(&advice));
     } else if !has_map(scene) {
         "Queries need a peer in the routing table."
     } else if is_full_mesh(scene) {

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use crate::{
-    dht::{ChangeCause, Failure, LAN_PROTOCOL, Timestamp, sanitize_message},
+    dht::{AddressScope, ChangeCause, Failure, LAN_PROTOCOL, PROTOCOL, Timestamp, sanitize_message},
     event::{CLOSED_HANDSHAKE_HINT, Warning},
     format::{format_peer_count, inflect, lowercase_first},
     state::{Peer, PeerStatus, Query, State, notices::NoticeKind},
@@ -106,6 +106,27 @@ fn are_bootstrap_peers_down(state: &State) -> bool {
 }
 
 impl State {
+    /// Says how to start a peer that mDNS would find, and that could join this node.
+    pub fn advise_on_second_node(&self) -> Option<String> {
+        let is_loopback = |address| AddressScope::from_address(address) == Some(AddressScope::Machine);
+        let is_on_loopback = !self.listen_addresses.is_empty() && self.listen_addresses.iter().all(is_loopback);
+        let is_local = self.mdns.loopback.is_some();
+        let is_cut_off = (is_on_loopback || self.mdns.is_blocked) && !is_local;
+        if !self.session.mdns || self.session.is_demo() || is_cut_off {
+            return None;
+        }
+
+        let mut words = vec!["kadscope".to_owned()];
+        if self.session.protocol != PROTOCOL {
+            words.push(options_to_join(&self.session.protocol));
+        }
+        if self.swarm_key_fingerprint.is_some() {
+            words.push("--swarm-key FILE".to_owned());
+        }
+        let elsewhere = if is_local { "" } else { ", or on another machine in this network" };
+        Some(format!("run `{}` in another terminal{elsewhere}", words.join(" ")))
+    }
+
     /// Says what has become of the known servers, if all of them are gone.
     pub fn explain_gone_servers(&self) -> Option<String> {
         let servers = || self.peers.filter_candidates().filter(|peer| peer.is_server == Some(true));
