@@ -256,13 +256,14 @@ impl Controller {
 /// Writes each notice to standard error once.
 #[derive(Default)]
 struct NoticeLogger {
-    /// The last notice that was logged. It can still change, because more peers may be added to it.
+    /// The last notice other than a discovery, as it was logged. It can still gain peers.
     last_logged: Option<Notice>,
+    next_number: u64,
 }
 
 impl NoticeLogger {
     fn log_new(&mut self, observed: &ObservedState) {
-        let mut notices = observed.read(|state| self.new_notices(state));
+        let notices = observed.read(|state| self.new_notices(state));
         for notice in &notices {
             for line in self.format_lines(notice) {
                 stderr::log(notice.kind.tone().symbol(), &escape_unsafe_chars(&line));
@@ -271,23 +272,30 @@ impl NoticeLogger {
                 stderr::log("✓", &format!("full address {address}/p2p/{}", observed.read(|state| state.session.peer)));
             }
         }
+        self.mark_logged(notices);
+    }
 
-        if let Some(newest) = notices.pop() {
-            self.last_logged = Some(newest);
+    fn mark_logged(&mut self, notices: Vec<Notice>) {
+        for notice in notices {
+            self.next_number = self.next_number.max(notice.number + 1);
+            if !matches!(notice.kind, NoticeKind::PeerDiscovered(_)) {
+                self.last_logged = Some(notice);
+            }
         }
     }
 
     /// Returns the notices that have not been logged or have changed since, oldest first.
     fn new_notices(&self, state: &State) -> Vec<Notice> {
-        let mut notices: Vec<_> =
-            state.notices.newest_first().take_while(|notice| self.is_new(notice)).cloned().collect();
+        let oldest = self.last_logged.as_ref().map_or(0, |last| last.number);
+        let recent = state.notices.newest_first().take_while(|notice| notice.number >= oldest);
+        let mut notices: Vec<_> = recent.filter(|notice| self.is_new(notice)).cloned().collect();
         notices.reverse();
         notices
     }
 
     fn is_new(&self, notice: &Notice) -> bool {
-        let Some(last) = &self.last_logged else { return true };
-        notice.number > last.number || (notice.number == last.number && notice.kind != last.kind)
+        let has_changed = |last: &Notice| notice.number == last.number && notice.kind != last.kind;
+        notice.number >= self.next_number || self.last_logged.as_ref().is_some_and(has_changed)
     }
 
     /// Formats the part of a notice that has not been logged yet.
@@ -320,9 +328,25 @@ impl NoticeLogger {
 
 #[cfg(test)]
 mod tests {
-    use kadscope_engine::dht::{Failure, PeerId, Timestamp, short_id};
+    use kadscope_engine::dht::{Failure, PeerId, SessionInfo, Timestamp, short_id};
 
     use super::*;
+
+    #[test]
+    fn loss_is_logged_although_it_joins_a_notice_before_a_discovery() {
+        let mut state = State::new(SessionInfo::new(PeerId::random()));
+        let mut logger = NoticeLogger::default();
+        for peer in [(); 3].map(|()| (PeerId::random(), None)) {
+            let lost = NoticeKind::PeersLost { peers: vec![peer.clone()], failure: Failure::Refused };
+            for kind in [NoticeKind::PeerDiscovered(peer), lost] {
+                state.notices.add(kind.clone(), Timestamp::default());
+                let notices = logger.new_notices(&state);
+                let lines: Vec<String> = notices.iter().flat_map(|notice| logger.format_lines(notice)).collect();
+                assert_eq!(lines, [kind.text()]);
+                logger.mark_logged(notices);
+            }
+        }
+    }
 
     #[test]
     fn each_lost_peer_has_one_line() {

@@ -40,7 +40,7 @@ type PeerWithAddress = (PeerId, Option<Multiaddr>);
 
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Notice {
-    /// The sequence number, starting at 0.
+    /// The sequence number, starting at 0. A notice that is withdrawn leaves a gap.
     pub number: u64,
     pub kind: NoticeKind,
     pub at: Timestamp,
@@ -229,6 +229,7 @@ impl NoticeKind {
 pub struct Notices {
     /// The notices, oldest first.
     entries: VecDeque<Notice>,
+    next_number: u64,
     /// The IDs of presenter commands that have not returned a result yet.
     presenter_commands: VecDeque<CommandId>,
     /// The latest command that changes the demo network if it succeeds.
@@ -321,7 +322,12 @@ impl Notices {
     /// notice.
     pub fn add(&mut self, kind: NoticeKind, at: Timestamp) -> bool {
         let kind = kind.truncated();
-        if let Some(latest) = self.entries.back_mut() {
+        // The discovery of each visitor stands between its departure and that of the one before.
+        let is_passed = |notice: &Notice| {
+            matches!((&kind, &notice.kind), (NoticeKind::PeersLost { .. }, NoticeKind::PeerDiscovered(_)))
+                && at.since(notice.at) < MERGE_WINDOW
+        };
+        if let Some(latest) = self.entries.iter_mut().rfind(|notice| !is_passed(notice)) {
             let is_repeat = latest.kind == kind;
             let is_recent = at.since(latest.at) < MERGE_WINDOW;
             if is_repeat || (is_recent && latest.kind.try_merge(&kind)) {
@@ -330,9 +336,14 @@ impl Notices {
             }
         }
 
-        let number = self.entries.back().map_or(0, |latest| latest.number + 1);
-        push_bounded(&mut self.entries, Notice { number, kind, at }, MAX_NOTICES);
+        push_bounded(&mut self.entries, Notice { number: self.next_number, kind, at }, MAX_NOTICES);
+        self.next_number += 1;
         true
+    }
+
+    /// Withdraws the discovery of a peer that was only a visitor.
+    pub(super) fn forget_visit(&mut self, peer: PeerId) {
+        self.entries.retain(|notice| !matches!(notice.kind, NoticeKind::PeerDiscovered((found, _)) if found == peer));
     }
 
     /// Replaces the verdict in the latest notice about a query, provided that the notice is recent.
@@ -368,6 +379,7 @@ impl Notices {
     /// Removes the notices from `time` on, and returns them, oldest first.
     pub(super) fn split_off(&mut self, time: Timestamp) -> Vec<NoticeKind> {
         let kept = self.entries.iter().rposition(|notice| notice.at < time).map_or(0, |index| index + 1);
+        self.next_number = self.entries.get(kept).map_or(self.next_number, |notice| notice.number);
         self.entries.drain(kept..).map(|notice| notice.kind).collect()
     }
 
@@ -388,9 +400,7 @@ impl Notices {
 
     /// Returns the notice with this sequence number, unless it has been evicted.
     pub fn get(&self, number: u64) -> Option<&Notice> {
-        let oldest_number = self.entries.front()?.number;
-        let index = number.checked_sub(oldest_number)?;
-        self.entries.get(usize::try_from(index).ok()?)
+        self.entries.get(self.entries.binary_search_by_key(&number, |notice| notice.number).ok()?)
     }
 
     pub fn newest_first(&self) -> impl Iterator<Item = &Notice> {

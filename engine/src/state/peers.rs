@@ -74,6 +74,7 @@ struct Classification {
 struct PeerCounts {
     connected: usize,
     announced: usize,
+    only_mentioned: usize,
     /// The number of peers in each [`Role`].
     by_role: [usize; 4],
 }
@@ -82,12 +83,14 @@ impl PeerCounts {
     fn add(&mut self, Classification { sort_key, role, .. }: Classification) {
         self.connected += usize::from(sort_key.status == PeerStatus::Connected);
         self.announced += usize::from(sort_key.is_announced.0);
+        self.only_mentioned += usize::from(sort_key.is_only_mentioned);
         self.by_role[role as usize] += 1;
     }
 
     fn subtract(&mut self, Classification { sort_key, role, .. }: Classification) {
         self.connected = self.connected.wrapping_sub(usize::from(sort_key.status == PeerStatus::Connected));
         self.announced = self.announced.wrapping_sub(usize::from(sort_key.is_announced.0));
+        self.only_mentioned = self.only_mentioned.wrapping_sub(usize::from(sort_key.is_only_mentioned));
         self.by_role[role as usize] = self.by_role[role as usize].wrapping_sub(1);
     }
 }
@@ -156,6 +159,11 @@ impl Peers {
     /// Returns the number of peers with a valid mDNS announcement.
     pub fn announced_count(&self) -> usize {
         self.counts.announced
+    }
+
+    /// Returns the number of peers that were [only mentioned](Peer::is_only_mentioned).
+    pub fn only_mentioned_count(&self) -> usize {
+        self.counts.only_mentioned
     }
 
     /// Returns the number of peers that serve this DHT.
@@ -418,6 +426,7 @@ impl Peers {
             } else if peer.is_server == Some(true) {
                 peer.stopped_serving_at = Some(now);
             }
+            peer.was_foreign_server = !is_server && peer.is_in_other_dht();
             peer.is_server = Some(is_server);
             peer.is_foreign_server = !is_server && serves_other_dht(&protocols, quirks, dht_protocol);
             peer.protocols = protocols.into_iter().take(MAX_PROTOCOLS).map(truncate_name).collect();

@@ -19,6 +19,7 @@ impl State {
         }
         if self.reports_losses() && self.session.program.is_none() && self.peers.hide_if_visitor(peer, now) {
             self.turnover.forget_visit(peer);
+            self.notices.forget_visit(peer);
             self.peak_table_size = self.peak_table_size.saturating_sub(1).max(self.buckets.entry_count());
         }
         self.peers.remove_if_temporary(peer);

@@ -62,6 +62,7 @@ pub(super) enum Standing {
 
 /// A remote peer, as seen from the local node.
 #[derive(Clone, Debug)]
+#[expect(clippy::struct_excessive_bools, reason = "the flags are independent")]
 pub struct Peer {
     pub id: PeerId,
     /// The ID in base58, cached because it is often searched and displayed.
@@ -91,6 +92,8 @@ pub struct Peer {
     pub is_server: Option<bool>,
     /// Whether the peer serves only another DHT.
     pub is_foreign_server: bool,
+    /// Whether it did so earlier, and has not served this DHT since. After its goodbye, it serves none.
+    pub(super) was_foreign_server: bool,
     /// The latest round-trip time.
     pub rtt: Option<Duration>,
     /// The longest round-trip time in each five-second interval.
@@ -137,6 +140,7 @@ impl Peer {
             protocols: Vec::new(),
             is_server: None,
             is_foreign_server: false,
+            was_foreign_server: false,
             rtt: None,
             rtt_history: TimeSeries::default(),
             direction: None,
@@ -211,6 +215,10 @@ impl Peer {
             && !self.is_in_table
             && self.last_seen.is_none()
             && self.sources.iter().eq(&[Via::Kad])
+    }
+
+    pub fn is_in_other_dht(&self) -> bool {
+        self.is_server == Some(false) && (self.is_foreign_server || self.was_foreign_server)
     }
 
     /// Returns whether lists, counts and the tree leave the peer out.

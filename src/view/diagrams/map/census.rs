@@ -122,7 +122,8 @@ impl<'a> Census<'a> {
                 is_client: false,
             })),
             Source::KnownPeers => {
-                let peers: Vec<_> = state.peers.filter_candidates().filter(|peer| !peer.is_temporary()).collect();
+                let peers: Vec<_> =
+                    state.peers.filter_candidates().filter(|peer| !peer.is_temporary() && !is_left_out(peer)).collect();
                 census.counted_peers = peers.iter().map(|peer| peer.position).collect();
                 census.count_members(peers.into_iter().map(|peer| Member {
                     peer: &peer.id,
@@ -248,7 +249,7 @@ impl<'a> Census<'a> {
         let Some(cpl) = self.level_of(&position) else { return };
         let distance = position.distance(&self.tree.position);
         let is_hidden =
-            matches!(self.source, Source::KnownPeers) && scene.state.peers.get(&peer).is_some_and(Peer::is_hidden);
+            matches!(self.source, Source::KnownPeers) && scene.state.peers.get(&peer).is_some_and(is_left_out);
         if self.tree.nodes.contains_key(&distance) || is_hidden {
             return;
         }
@@ -358,6 +359,10 @@ impl<'a> Census<'a> {
         };
         if has_key { format!("you and {peers}") } else { peers }
     }
+}
+
+fn is_left_out(peer: &Peer) -> bool {
+    peer.is_hidden() || peer.is_in_other_dht() && !peer.is_in_table
 }
 
 /// The closest of the peers that were offered.

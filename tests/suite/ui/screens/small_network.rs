@@ -251,3 +251,48 @@ fn put_to_a_peer_that_quits_does_not_read_like_a_success() {
     assert_shows(&pane, "(user1) has left.");
     assert_hides(&pane, "no peer responded");
 }
+
+/// Lets mDNS find a server, which connects at once.
+fn arrive(world: &mut World, seconds: f64, number: u16, protocol: &str) {
+    let peer = id(number);
+    let address = multiaddr("/ip4/10.0.0.9/tcp/4001");
+    world.apply(seconds, NodeEvent::PeerDiscovered { peer, via: Via::Mdns, addresses: vec![address.clone()] });
+    world.apply(seconds, NodeEvent::Connected { peer, direction: Direction::In, address });
+    identify(world, seconds, number, &[protocol]);
+}
+
+fn say_goodbye(world: &mut World, seconds: f64, number: u16) {
+    identify(world, seconds, number, &[]);
+    world.apply(seconds, NodeEvent::Disconnected { peer: id(number), failure: Failure::ClosedThere });
+}
+
+#[test]
+fn visitors_share_one_line_of_the_log() {
+    let mut world = with_peers(1);
+    arrive(&mut world, 20.0, 2, PROTOCOL);
+    for pair in 2..152 {
+        let seconds = 30.0 + f64::from(pair) / 4.0;
+        let visitors = [2 * pair, 2 * pair + 1];
+        for number in visitors {
+            arrive(&mut world, seconds, number, PROTOCOL);
+        }
+        for number in visitors {
+            say_goodbye(&mut world, seconds + 0.2, number);
+        }
+    }
+    let log = tall(&world.with_page(Page::Notices)).text();
+    assert_shows(&log, "295 more left");
+    assert_eq!(log.matches("mDNS discovered").count(), 1, "{log}");
+    assert_shows(line_with(&log, "mDNS discovered"), &short_id(&id(2)));
+}
+
+#[test]
+fn tree_leaves_out_the_peers_of_other_dhts() {
+    let mut world = with_peers(1);
+    for number in 2..=4 {
+        arrive(&mut world, 20.0, number, "/team-3/kad/1.0.0");
+    }
+    say_goodbye(&mut world, 60.0, 4);
+    assert_shows(&tall(&world).pane_text(Pane::Peers), "user2");
+    assert_shows(&tall(&world.with_pane(Pane::Nodes)).text(), "Your routing table has the 1 known peer.");
+}
