@@ -13,7 +13,7 @@ pub use message::Message;
 pub use routing_table::describe_routing_change;
 pub use similar::find_similar;
 pub use text::{
-    describe_io_error, escape, escape_unsafe_chars, format_value, preview_value, preview_value_with_limit,
+    describe_io_error, escape, escape_unsafe_chars, format_kind, format_value, preview_value, preview_value_with_limit,
     sanitize_input, uppercase_first, value_as_text,
 };
 pub use time::{

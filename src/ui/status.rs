@@ -3,7 +3,7 @@
 use super::{Ui, action::Effect, status_message::StatusMessage};
 use kadscope_engine::{
     dht::{PeerId, Timestamp},
-    format::pluralize,
+    format::{format_kind, pluralize},
     state::{DemoNetwork, Notice, State, notices::NoticeKind},
 };
 
@@ -80,7 +80,7 @@ impl Ui {
         }
         let mut writes = state.queries.running().filter(|query| query.is_from_command() && query.kind.stores());
         if let Some(query) = writes.next() {
-            return Some(format!("abandon the running {}", query.kind.word()));
+            return Some(format!("abandon the running {}", format_kind(query.kind)));
         }
         let unsent = state.unsent_records.len();
         (unsent > 0 && !self.saves_records)

@@ -1,6 +1,6 @@
 //! Formatting of untrusted values and error messages for display.
 
-use kadscope_tap::{Failure, hex, is_unsafe_char, plain_error_message, sanitize_message, truncate_chars};
+use kadscope_tap::{Failure, Kind, hex, is_unsafe_char, plain_error_message, sanitize_message, truncate_chars};
 use std::{borrow::Cow, io};
 
 /// The number of characters of a value that a message shows.
@@ -98,6 +98,11 @@ pub fn sanitize_input(input: &str) -> String {
 /// Describes an I/O error in a form that can be embedded in a message.
 pub fn describe_io_error(error: &io::Error) -> String {
     Failure::Other(plain_error_message(error)).to_string()
+}
+
+/// Returns what the screen calls a kind of query, which is not always its code.
+pub fn format_kind(kind: Kind) -> &'static str {
+    if kind == Kind::ProviderCopies { Kind::Copies.word() } else { kind.word() }
 }
 
 #[cfg(test)]

@@ -25,6 +25,7 @@ use kadscope_engine::{
     command::is_pacing_line,
     dht::Timestamp,
     event::Caption,
+    format::format_kind,
     state::{
         Notice, Query, State,
         notices::{NoticeKind, Tone},
@@ -237,7 +238,7 @@ fn narrate(scene: &Scene) -> String {
         return sentence.to_owned();
     };
 
-    let mut narration = format!("{} {}", query.kind.word(), names::target(scene, query));
+    let mut narration = format!("{} {}", format_kind(query.kind), names::target(scene, query));
     // The sentences have numbers that a quiz may be asking for.
     if !scene.hides.details
         && let Some(lookup) = query.lookup()

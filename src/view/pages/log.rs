@@ -10,6 +10,7 @@ use crate::{
 };
 use kadscope_engine::{
     dht::{MAX_K, Mode},
+    format::format_kind,
     state::notices::NoticeKind,
     time_of_day,
 };
@@ -89,7 +90,7 @@ pub(crate) fn write_notice(page: &mut PageWriter, scene: &Scene, number: u64) {
     );
     if let NoticeKind::QueryFinished { query, kind, target_name, .. } = &notice.kind {
         let target_name = names::render_result(scene, target_name);
-        page.field("about", &format!("query {query}, {} {target_name} (press Enter to open it)", kind.word()));
+        page.field("about", &format!("query {query}, {} {target_name} (press Enter to open it)", format_kind(*kind)));
     }
     page.blank_line();
     page.lines.extend(notice::notice_lines(

@@ -29,6 +29,7 @@ use crate::{
 };
 use kadscope_engine::{
     dht::{PeerId, QueryId},
+    format::format_kind,
     state::{Lookup, Query},
 };
 
@@ -41,7 +42,7 @@ pub(crate) fn title(scene: &Scene, id: QueryId) -> Vec<Part> {
     let theme = scene.theme;
     let mut title = vec![part(0, format!("Query {id}"), theme.strong)];
     if let Some(query) = scene.state.queries.get(id) {
-        let name = format!(" {} {}", query.kind.word(), text::escape_key(&names::target(scene, query), 32));
+        let name = format!(" {} {}", format_kind(query.kind), text::escape_key(&names::target(scene, query), 32));
         title.push(Part {
             priority: 1,
             spans: vec![query_status::glyph(scene, query), Span::styled(name, theme.strong)],

@@ -17,7 +17,7 @@ use crate::{
 };
 use kadscope_engine::{
     dht::{RecordOrigin, SignedValue, hex},
-    format::{format_omitted, pluralize, value_as_text},
+    format::{format_kind, format_omitted, pluralize, value_as_text},
     state::{
         Query,
         records::{NextResend, RecordEntry, RecordId, format_record_origin, runs_upkeep},
@@ -100,7 +100,7 @@ fn write_queries(page: &mut PageWriter, scene: &Scene, record: &RecordEntry) {
     }
     for query in key_queries {
         let key = text::escape_key(&names::target(scene, query), page.width / 4);
-        let label = format!(" {} {} {key}: ", query.id, query.kind.word());
+        let label = format!(" {} {} {key}: ", query.id, format_kind(query.kind));
         let max_width = page.width.saturating_sub(text::width(&label) + 2);
         let outcome = text::truncate(&query_status::outcome(scene, query), max_width).into_owned();
         let mut line = Line::from(query_status::glyph(scene, query));

@@ -17,6 +17,7 @@ use crate::{
     },
     event::{CopyReport, GroundTruth, StoreCheck, Verdict},
     format::Message,
+    format::format_kind,
     state::{Lookup, Peers, crawl::KnownClosest, notices::NoticeKind, queries::lookup::PeerStage},
 };
 
@@ -327,7 +328,7 @@ impl Query {
 
     /// Returns what a list calls the query. One that nobody has typed must not look like a command.
     pub fn verb(&self) -> &'static str {
-        if self.is_automatic_check() { "check" } else { self.kind.word() }
+        if self.is_automatic_check() { "check" } else { format_kind(self.kind) }
     }
 
     /// Formats the query's target for display, as either a key or a peer.

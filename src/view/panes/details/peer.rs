@@ -26,7 +26,7 @@ use crate::{
 };
 use kadscope_engine::{
     dht::{Direction, MAX_K, PeerId, Via},
-    format::format_omitted,
+    format::{format_kind, format_omitted},
     state::{Peer, PeerStatus, peers::source_label},
 };
 
@@ -129,7 +129,7 @@ fn describe_discovery(scene: &Scene, peer: &Peer) -> Option<String> {
         let lookup = query.lookup().filter(|lookup| source == Via::Kad && lookup.started <= peer.discovered_at)?;
         let found = lookup.peers.get(&peer.position.distance(&lookup.target))?;
         let referrer = names::short(scene, &found.referrer.filter(|_| found.discovered_at == peer.discovered_at)?);
-        Some(format!("a referral from {referrer}, during {} {}", query.kind.word(), query.id))
+        Some(format!("a referral from {referrer}, during {} {}", format_kind(query.kind), query.id))
     });
     referral.or_else(|| match source {
         Via::SameProcess => Some("the demo network's setup".to_owned()),

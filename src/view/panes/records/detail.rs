@@ -19,7 +19,7 @@ use crate::view::{
 };
 use kadscope_engine::{
     dht::{Kind, MAX_SHOWN, RecordOrigin, Reply, RpcKind, SignedValue, Timestamp, hex},
-    format::{format_omitted, pluralize, preview_value_with_limit, value_as_text},
+    format::{format_kind, format_omitted, pluralize, preview_value_with_limit, value_as_text},
     state::{
         Query,
         records::{NextResend, RecordArrival, RecordEntry, Replacement, Transfer, runs_upkeep},
@@ -254,7 +254,7 @@ fn requests(scene: &Scene, record: &RecordEntry) -> Vec<HistoryEntry> {
     let queries = finished.filter(is_listed).map(|query| HistoryEntry {
         at: query.finished,
         arrow: Span::styled("→ ", theme.good),
-        description: format!("{} {}: {}", query.kind.word(), query.id, query_status::summary(scene, query)),
+        description: format!("{} {}: {}", format_kind(query.kind), query.id, query_status::summary(scene, query)),
     });
     fetches.chain(queries).collect()
 }
