@@ -18,7 +18,7 @@ use crate::{
             layout::PaneAreas,
             line::{self, part},
             list::Overflow,
-            page_writer::PageWriter,
+            page_writer::{Answer, PageWriter},
             text,
         },
     },
@@ -91,9 +91,9 @@ impl Overlay {
 
     pub(crate) fn draw(self, canvas: &mut Canvas, scene: &Scene) {
         let mut glyphs = Legend::default();
-        for (area, glyph, meaning) in canvas.glyphs.drain(..) {
+        for (area, entry) in canvas.glyphs.drain(..) {
             if !self.background.iter().any(|dimmed| dimmed.intersects(area)) {
-                glyphs.push_span(glyph, meaning);
+                glyphs.push_entry(entry);
             }
         }
         for area in self.background {
@@ -137,18 +137,25 @@ fn fitting_lines(
         line::grid(&cells, cell_width, usize::from(width) + 2)
     };
 
-    let mut blocks = vec![
-        paragraph(&|page| page.answer(&explanation.answer)),
-        table(glyphs.entries().map(|(glyph, meaning)| (glyph.clone(), meaning)).collect()),
-    ];
+    let glyph_table =
+        |glyphs: &Legend| table(glyphs.entries().map(|(glyph, meaning)| (glyph.clone(), meaning)).collect());
+    let line_count = |blocks: &[Vec<Line>]| blocks.iter().map(Vec::len).sum::<usize>();
+
+    let mut blocks = vec![paragraph(&|page| page.answer(&explanation.answer)), glyph_table(glyphs)];
     blocks.extend(explanation.notes.iter().map(|note| text::wrap_escaped(note, width.into())));
     blocks.push(table(
         explanation.keys.iter().map(|(key, action)| (Span::styled(*key, theme.strong_accent), *action)).collect(),
     ));
-    blocks.retain(|block| !block.is_empty());
-
-    let line_count = |blocks: &[Vec<Line>]| blocks.iter().map(Vec::len).sum::<usize>();
+    let is_too_wide = glyphs.entries().any(|(glyph, meaning)| glyph.width() + text::width(meaning) >= width.into());
+    if is_too_wide || line_count(&blocks) > height {
+        blocks[1] = glyph_table(&glyphs.clone().shortened());
+    }
     let is_cut = line_count(&blocks) > height;
+    // The glyphs matter more than the second sentence.
+    if line_count(&blocks[..2]) > height {
+        blocks[0] = paragraph(&|page| page.answer(&Answer::new(&explanation.answer.headline, "")));
+    }
+    blocks.retain(|block| !block.is_empty());
     while blocks.len() > 1 && line_count(&blocks) > height {
         blocks.pop();
     }

@@ -112,7 +112,7 @@ pub(crate) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene) {
     if frame::filter(scene, Pane::Peers).is_none() {
         overflow.hidden = Some(state.peers.len() - shown);
     }
-    frame::draw_legend(canvas, area, scene, &legend, overflow);
+    frame::draw_statistics(canvas, area, scene, &legend, overflow);
 }
 
 /// Returns the counts that the title lacks, and the unusual glyphs among the visible peers. The legend of the routing
@@ -150,7 +150,8 @@ fn title(scene: &Scene) -> Vec<Part> {
 
     let announced = peers.announced_count();
     if announced != peers.len() {
-        title.push(part(1, peers.len().to_string(), theme.quiet));
+        let qualifier = if 2 * peers.only_mentioned_count() > peers.len() { " heard of" } else { "" };
+        title.push(part(1, format!("{}{qualifier}", peers.len()), theme.quiet));
     }
     if announced > 0 {
         title.push(part(2, format!("{announced} by mDNS"), theme.quiet));

@@ -35,13 +35,21 @@ impl FrameInfo {
     }
 }
 
+#[derive(Clone, Debug)]
+pub(crate) struct LegendEntry {
+    pub(super) glyph: Span<'static>,
+    pub(super) meaning: String,
+    /// Replaces the meaning if the whole legend does not fit otherwise.
+    pub(super) short_meaning: String,
+}
+
 pub(crate) struct Canvas<'a, 'b> {
     pub(crate) frame: &'a mut Frame<'b>,
     pub(crate) drawn: FrameInfo,
     /// The rows of the panes that a longer caption or result would take away.
     pub(crate) borrowed_rows: u16,
     /// The meaning of each glyph that has been drawn, with the area of its pane. `?` lists them.
-    pub(crate) glyphs: Vec<(Rect, Span<'static>, String)>,
+    pub(crate) glyphs: Vec<(Rect, LegendEntry)>,
 }
 
 impl<'a, 'b> Canvas<'a, 'b> {

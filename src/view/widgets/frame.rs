@@ -8,7 +8,7 @@ use ratatui::{
 };
 
 use super::{
-    canvas::{Canvas, padded, to_u16},
+    canvas::{Canvas, LegendEntry, padded, to_u16},
     layout,
     line::{self, Part, part},
     list::{self, Overflow, RowWindow},
@@ -27,14 +27,6 @@ const TITLE_SEPARATOR: &str = " · ";
 #[derive(Clone, Default, Debug)]
 pub(crate) struct Legend(Vec<LegendEntry>);
 
-#[derive(Clone, Debug)]
-struct LegendEntry {
-    glyph: Span<'static>,
-    meaning: String,
-    /// Replaces the meaning if the whole legend does not fit otherwise.
-    short_meaning: String,
-}
-
 impl Legend {
     pub(crate) fn push(&mut self, glyph: &'static str, style: Style, meaning: impl Into<String>) {
         self.push_span(Span::styled(glyph, style), meaning);
@@ -46,7 +38,7 @@ impl Legend {
         self.push_entry(LegendEntry { glyph, short_meaning: meaning.clone(), meaning });
     }
 
-    fn push_entry(&mut self, entry: LegendEntry) {
+    pub(crate) fn push_entry(&mut self, entry: LegendEntry) {
         if self.0.iter().all(|other| other.glyph.content != entry.glyph.content) {
             self.0.push(entry);
         }
@@ -76,8 +68,17 @@ impl Legend {
     /// Lets `?` explain the glyphs in `area`. Words and keys need no explanation.
     pub(crate) fn register(&self, canvas: &mut Canvas, area: Rect) {
         let is_word = |glyph: &Span| glyph.content.contains(|c: char| c.is_ascii_alphabetic() || c == ';');
-        let entries = self.entries().filter(|(glyph, _)| !is_word(glyph));
-        canvas.glyphs.extend(entries.map(|(glyph, meaning)| (area, glyph.clone(), meaning.to_owned())));
+        let entries = self.0.iter().filter(|entry| !is_word(&entry.glyph));
+        canvas.glyphs.extend(entries.map(|entry| (area, entry.clone())));
+    }
+
+    /// Replaces each meaning with its short wording.
+    #[must_use]
+    pub(crate) fn shortened(mut self) -> Self {
+        for entry in &mut self.0 {
+            entry.meaning.clone_from(&entry.short_meaning);
+        }
+        self
     }
 
     /// Appends the entries of `other` whose glyphs are new.
@@ -239,6 +240,11 @@ pub(crate) fn print_on_border(canvas: &mut Canvas, frame: Rect, x: u16, y: u16, 
 /// Writes a legend and a scroll hint into the bottom border of a frame.
 pub(crate) fn draw_legend(canvas: &mut Canvas, area: Rect, scene: &Scene, legend: &Legend, overflow: Overflow) {
     legend.register(canvas, area);
+    draw_statistics(canvas, area, scene, legend, overflow);
+}
+
+/// Like [`draw_legend`], for entries that `?` does not list.
+pub(crate) fn draw_statistics(canvas: &mut Canvas, area: Rect, scene: &Scene, legend: &Legend, overflow: Overflow) {
     if !is_framed(canvas, area) || area.width < 20 {
         return;
     }

@@ -13,6 +13,7 @@ mod lookups;
 mod main_screen;
 mod maps;
 mod mouse;
+mod narrow;
 mod networks;
 mod panes;
 mod records;

@@ -47,7 +47,6 @@ use crate::{
 };
 use kadscope_engine::{
     dht::{Kind, PeerId, Position, TAIL, id_space::key_bits},
-    format::format_peer_count,
     state::{Lookup, Query},
 };
 
@@ -127,7 +126,10 @@ impl<'a> Diagram<'a> {
         let choices = guess.iter().flat_map(|guess| &guess.choices).map(Position::from_peer);
         let decided_bit = guess.and_then(Guess::decision).map(|decision| decision.bit);
         let wanted_bits = decided_bit.into_iter().chain(hashes::deciding_bits(choices.collect()));
-        let statuses = shown().map(|row| &row.status).chain(&rows.own_status);
+        let widest = |words: fn(&Status) -> &str| {
+            let statuses = shown().map(|row| &row.status).chain(&rows.own_status);
+            statuses.map(words).map(text::width).fold(MIN_RESULT_WIDTH, usize::max)
+        };
         let has_demo_names = demo.exists() && demo.guests.iter().len() == 0;
         let needs = Needs {
             hops: if hops == 1 && query.finished.is_some() { 0 } else { hops },
@@ -137,7 +139,8 @@ impl<'a> Diagram<'a> {
                 TAIL.max(names::demo_name_width(scene))
             },
             label_width: shown().map(|row| Label::short(scene, &row.id).width()).max().unwrap_or(0),
-            result_width: statuses.map(|status| text::width(&status.words)).fold(MIN_RESULT_WIDTH, usize::max),
+            result_width: widest(|status| &status.words),
+            short_result_width: widest(Status::short_words),
             hash_groups,
             essential_hash_groups: if guess.is_some()
                 || state.short_ids().is_some() && size.width >= MIN_WIDTH_FOR_EQUATIONS
@@ -152,6 +155,10 @@ impl<'a> Diagram<'a> {
             has_times: query.requests > 0 && !scene.hides.extras,
         };
         let mut layout = Layout::diagram(needs, size.width.into());
+        let ranks = || shown().filter_map(|row| row.rank);
+        if rows.divider.is_none() && ranks().max() > Some(ranks().count()) {
+            layout = layout.with_ranks_if_room(needs, size.width.into());
+        }
         if ui.lookup_view() == LookupView::Timeline {
             layout = layout.into_timeline(size.width.into());
         }
@@ -179,7 +186,6 @@ impl<'a> Diagram<'a> {
         let Scene { ui, theme, .. } = *self.scene;
         let (titles, body) = split_top(area, 1);
         self.draw_titles(canvas, titles);
-        self.draw_unneeded(canvas, split_top(body, to_u16(self.entries.len())).1);
         // Only the choices of a guess can overflow. They then scroll with the selection.
         let selected =
             self.line_peers().position(|peer| peer.is_some() && peer.map(Row::Peer) == ui.selected_page_row());
@@ -196,20 +202,6 @@ impl<'a> Diagram<'a> {
                 canvas.replace_style(line, theme.selected);
             }
         }
-    }
-
-    /// Names the peers that the lookup did not wait for, if the others have left a line.
-    fn draw_unneeded(&self, canvas: &mut Canvas, area: Rect) {
-        let peers = &self.rows.unneeded;
-        if peers.is_empty() {
-            return;
-        }
-
-        let wordings = [names::in_sentence(self.scene, peers), format_peer_count(peers.len())];
-        let [named, counted] = wordings.map(|peers| format!("The lookup ended before {peers} responded."));
-        let sentence = if text::width(&named) <= area.width.into() { &named } else { &counted };
-        let (_, line) = split_top(area, (area.height > 1).into());
-        Pen { canvas, line }.left(&(0..area.width.into()), sentence, self.scene.theme.quiet);
     }
 
     pub(crate) fn draw_titles(&self, canvas: &mut Canvas, line: Rect) {
@@ -257,10 +249,11 @@ impl<'a> Diagram<'a> {
         if matches!(entry, Entry::Divider) {
             pen.print(0, &[Span::styled("╌".repeat(self.layout.result.end), theme.frame)]);
         }
-        let mut first_line_x = self.layout.result.start;
+        let mut path_columns = self.layout.result.start..0;
         for (x, piece) in self.layout.tree.iter().flat_map(|columns| self.path.pieces(*columns, index)) {
-            pen.print(x, &[Span::styled(piece, theme.accent)]);
-            first_line_x = first_line_x.min(x);
+            let piece = Span::styled(piece, theme.accent);
+            path_columns = path_columns.start.min(x)..path_columns.end.max(x + piece.width());
+            pen.print(x, &[piece]);
         }
         match entry {
             Entry::ThisNode => self.draw_this_node(&mut pen),
@@ -273,7 +266,7 @@ impl<'a> Diagram<'a> {
                 self.draw_result(&mut pen, &row.status);
             }
             Entry::Folded(fold) => self.draw_fold(&mut pen, fold),
-            Entry::Divider => self.draw_divider_label(&mut pen, first_line_x),
+            Entry::Divider => self.draw_divider_label(&mut pen, &path_columns),
             Entry::Key => self.draw_key(&mut pen),
         }
     }
@@ -379,13 +372,14 @@ impl<'a> Diagram<'a> {
         } else {
             status.mark.style(self.scene.theme)
         };
-        pen.left(&self.layout.result, &status.words, style);
+        let fits = text::width(&status.words) <= self.layout.result.len();
+        pen.left(&self.layout.result, if fits { &status.words } else { status.short_words() }, style);
     }
 
     fn draw_fold(&self, pen: &mut Pen, fold: &Fold) {
         let start = if self.layout.hash.is_empty() { 0 } else { self.layout.hash.start };
         let long = format!("{} more, some closer", fold.count);
-        let is_long = fold.has_closer && long.len() < self.layout.hash.len();
+        let is_long = fold.has_closer && !self.rows.is_search_over && long.len() < self.layout.hash.len();
         let label = if is_long { long } else { format!("{} more", fold.count) };
         pen.print(start, &[Span::styled(label, self.scene.theme.quiet)]);
         if let Some(status) = &fold.status {
@@ -393,10 +387,22 @@ impl<'a> Diagram<'a> {
         }
     }
 
-    fn draw_divider_label(&self, pen: &mut Pen, room: usize) {
+    /// Writes the label beside the path, which crosses the divider in `path_columns`.
+    fn draw_divider_label(&self, pen: &mut Pen, path_columns: &Range<usize>) {
         let Some([long, short]) = &self.rows.divider else { return };
-        let label = if long.len() < room { long } else { short };
-        pen.print(0, &[Span::styled(format!("{label} "), self.scene.theme.strong)]);
+        let right = path_columns.end + 1;
+        let fits_right = |label: &str| self.rows.needs_long_label && right + label.len() < self.layout.result.end;
+        let mut print = |x: usize, label: String| pen.print(x, &[Span::styled(label, self.scene.theme.strong)]);
+        if long.len() < path_columns.start {
+            print(0, format!("{long} "));
+        } else if fits_right(long) {
+            print(right, format!(" {long} "));
+        } else {
+            print(0, format!("{short} "));
+            if let Some(qualifier) = long.strip_prefix(short).filter(|qualifier| fits_right(qualifier)) {
+                print(right.max(short.len()), format!("{qualifier} "));
+            }
+        }
     }
 
     fn draw_key(&self, pen: &mut Pen) {

@@ -35,6 +35,8 @@ pub(super) struct Needs {
     /// The width of the names together with those that peers claim.
     pub(super) label_width: usize,
     pub(super) result_width: usize,
+    /// The same with the short wordings.
+    pub(super) short_result_width: usize,
     pub(super) hash_groups: usize,
     /// How many of those groups matter more than any other column. In a guess, all of them do.
     pub(super) essential_hash_groups: usize,
@@ -89,6 +91,13 @@ impl Layout {
         wider.find(|layout| layout.result.end <= width && layout.explains_as_much_as(&plain)).unwrap_or(plain)
     }
 
+    /// Adds the ranks, unless they would displace a name or a column that explains the lookup.
+    pub(super) fn with_ranks_if_room(self, needs: Needs, width: usize) -> Self {
+        let ranked = Self::diagram(Needs { has_ranks: true, ..needs }, width);
+        let keeps_names = ranked.name_width == self.name_width && ranked.name.is_empty() == self.name.is_empty();
+        if keeps_names && ranked.result.end <= width && ranked.explains_as_much_as(&self) { ranked } else { self }
+    }
+
     fn explains_as_much_as(&self, other: &Self) -> bool {
         let columns = |layout: &Self| {
             [layout.tree.is_none(), layout.hash.is_empty(), layout.via.is_empty(), layout.chain.is_empty()]
@@ -112,7 +121,7 @@ impl Layout {
         hash += budget.take_up_to(more_groups(hash).min(needs.essential_hash_groups), GROUP_WIDTH);
         let chain = budget.take(needs.has_chains, via_width.max("chain  ".len()));
 
-        let mut result = MIN_RESULT_WIDTH + budget.take(!needs.has_values, needs.result_width - MIN_RESULT_WIDTH);
+        let mut result = MIN_RESULT_WIDTH + budget.take(!needs.has_values, needs.short_result_width - MIN_RESULT_WIDTH);
         // A tree with names needs no column of names.
         let freed = name + compact.width();
         let forms = [TreeColumns::named(needs.hops, name_width), TreeColumns::tight(needs.hops, name_width)];

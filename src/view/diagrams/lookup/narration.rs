@@ -341,6 +341,9 @@ fn explain(scene: &Scene, query: &Query, lookup: &Lookup) -> String {
         if lookup.peers.is_empty() && state.is_routing_table_unknown() {
             return "No initial peers and no requests were logged.".to_owned();
         }
+        if is_left_out_as_provider(scene, query) {
+            return "Peers may leave out the provider that is asking.".to_owned();
+        }
         return explain_end(query, lookup, end);
     }
     if query.store_requests > 0 {
@@ -369,14 +372,21 @@ fn explain(scene: &Scene, query: &Query, lookup: &Lookup) -> String {
     explain_next_step(scene, query, lookup, &next)
 }
 
+/// Returns whether this node has looked up a key that it provides, and has got only empty responses.
+fn is_left_out_as_provider(scene: &Scene, query: &Query) -> bool {
+    query.kind == Kind::Providers
+        && query.providers.contains(&scene.state.session.peer)
+        && query.responses > 0
+        && query.lookup_peers().all(|peer| !peer.has_record)
+}
+
 fn explain_end(query: &Query, lookup: &Lookup, end: LookupEnd) -> String {
     let unresponsive = cause::unresponsive_closest(lookup).len();
     let is_about_record = !matches!(query.kind, Kind::Closest | Kind::Bootstrap);
     match end {
-        _ if !lookup.left_behind.is_empty() => format!(
-            "The lookup had a good result, so it ended without waiting for {}.",
-            pluralize(lookup.left_behind.len(), "peer")
-        ),
+        _ if !lookup.left_behind.is_empty() => {
+            format!("The lookup ended without waiting for {}.", pluralize(lookup.left_behind.len(), "peer"))
+        }
         LookupEnd::TimedOut => "The lookup timed out.".to_owned(),
         LookupEnd::EndedEarly => explain_early_end(query).to_owned(),
         LookupEnd::NoPeersLeft if lookup.peers.is_empty() => "There was no peer to query.".to_owned(),
@@ -384,11 +394,9 @@ fn explain_end(query: &Query, lookup: &Lookup, end: LookupEnd) -> String {
             format!("With fewer than {} (k) peers, every record belongs on all of them.", lookup.num_results)
         }
         LookupEnd::NoPeersLeft => "The lookup ended because it had queried every known peer.".to_owned(),
-        LookupEnd::ClosestResponded if unresponsive > 0 => format!(
-            "{} did not respond, so the lookup went on until {} had.",
-            pluralize(unresponsive, "close peer"),
-            pluralize(lookup.num_results, "other")
-        ),
+        LookupEnd::ClosestResponded if unresponsive > 0 => {
+            format!("{} did not respond.", pluralize(unresponsive, "close peer"))
+        }
         LookupEnd::ClosestResponded if has_missed_closest_node(query, lookup) => {
             format!("The lookup ended when {} that it knew of had responded.", final_peers(lookup))
         }

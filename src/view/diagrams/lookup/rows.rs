@@ -57,10 +57,11 @@ pub(super) struct PeerRow<'a> {
 
 pub(super) struct Rows<'a> {
     pub(super) peers: Vec<PeerRow<'a>>,
-    /// The peers that the lookup did not wait for. They have rows only on the query's page.
-    pub(super) unneeded: Vec<PeerId>,
+    pub(super) is_search_over: bool,
     /// The long and the short label of the divider, if there is one.
     pub(super) divider: Option<[String; 2]>,
+    /// Whether more rows are below the divider than its short label says.
+    pub(super) needs_long_label: bool,
     /// The highlighted chain of referrals, starting with hop 1.
     pub(super) path: Vec<PeerId>,
     pub(super) own_status: Option<Status>,
@@ -107,8 +108,9 @@ impl<'a> Rows<'a> {
         }
 
         let mut rows = Self {
+            needs_long_label: peers.iter().any(|row| row.is_below_divider && row.rank.is_none()),
             peers,
-            unneeded: Vec::new(),
+            is_search_over,
             divider: boundary.map(|_| divider_labels(lookup.num_results, is_search_over)),
             path,
             own_status,
@@ -124,9 +126,7 @@ impl<'a> Rows<'a> {
         }
         rows.sort(scene, lookup);
         if scene.ui.top_page().is_none() {
-            let is_unneeded =
-                |row: &mut PeerRow| row.importance < Importance::Cause && row.status.words == status::NOT_NEEDED;
-            rows.unneeded = rows.peers.extract_if(.., is_unneeded).map(|row| row.id).collect();
+            rows.peers.retain(|row| row.importance >= Importance::Cause || row.status.words != status::NOT_NEEDED);
         }
         if let Some(guess) = scene.guess(query) {
             rows.add_guess(scene, guess);

@@ -29,6 +29,8 @@ use kadscope_engine::{
 
 const MAX_VALUE_WIDTH: usize = 18;
 pub(super) const NOT_NEEDED: &str = "not needed";
+const KNOWS_PROVIDER: &str = "knows a provider";
+const RETURNED_NONE: &str = "returned none";
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) enum Mark {
@@ -104,6 +106,15 @@ impl Status {
         Self { mark, words: words.into() }
     }
 
+    /// Returns the words for a narrow column.
+    pub(super) fn short_words(&self) -> &str {
+        match &*self.words {
+            KNOWS_PROVIDER => "knows one",
+            RETURNED_NONE => "named none",
+            words => words,
+        }
+    }
+
     /// Returns the state of the lookup's request to a peer.
     pub(crate) fn for_request(scene: &Scene, query: &Query, lookup: &Lookup, peer: &LookupPeer) -> Self {
         let waited = peer.requested_at.map_or(0, |start| scene.now.since(start).as_secs());
@@ -133,7 +144,7 @@ impl Status {
             (Some(Mark::Sybil), _) => Self::new(Mark::Sybil, "sybil°"),
             (Some(mark), _) => Self::new(mark, "liar°"),
             (None, Kind::Get) if is_empty => Self::new(Mark::Responded, "no value"),
-            (None, Kind::Providers) if is_empty => Self::new(Mark::Responded, "returned none"),
+            (None, Kind::Providers) if is_empty => Self::new(Mark::Responded, RETURNED_NONE),
             (None, _) => Self::new(Mark::Responded, "responded"),
         }
     }
@@ -207,8 +218,9 @@ pub(crate) fn record_statuses(scene: &Scene, query: &Query, lookup: &Lookup) -> 
     for copy in query.copies.iter().flat_map(|copies| &copies.closest).filter(|copy| copy.failure.is_none()) {
         let (mark, words) = match (copy.value.as_deref(), best_copy) {
             (Some(value), Some(best)) if value != best => (Mark::OtherValue, "other value"),
+            _ if copy.has_record && query.kind == Kind::ProviderCopies => (Mark::Holder, KNOWS_PROVIDER),
             _ if copy.has_record => (Mark::Holder, "has a copy"),
-            _ if query.kind == Kind::ProviderCopies => (Mark::Responded, "returned none"),
+            _ if query.kind == Kind::ProviderCopies => (Mark::Responded, RETURNED_NONE),
             _ => (Mark::Responded, "no copy"),
         };
         statuses.insert(copy.peer, Status::new(mark, words));
@@ -218,7 +230,7 @@ pub(crate) fn record_statuses(scene: &Scene, query: &Query, lookup: &Lookup) -> 
     if has_own_copy {
         statuses.insert(local_peer, Status::new(Mark::Holder, "own copy"));
     } else if query.providers.iter().any(|provider| held_provider_record(scene, query, *provider)) {
-        statuses.insert(local_peer, Status::new(Mark::Holder, "knows a provider"));
+        statuses.insert(local_peer, Status::new(Mark::Holder, KNOWS_PROVIDER));
     }
 
     // The query may have ended long ago, and only a node that still holds the record keeps its mark.
@@ -226,6 +238,7 @@ pub(crate) fn record_statuses(scene: &Scene, query: &Query, lookup: &Lookup) -> 
     let is_replaced = best_value.zip(scene.state.records.find_value(&query.key)).is_some_and(|(found, own)| {
         query.finished.is_some() && own.changed_at > query.finished && own.value.as_deref() != Some(found)
     });
+    let is_real_announcement = query.kind.is_provide() && !scene.demo.exists();
     for (peer, status) in statuses.iter_mut().filter(|(_, status)| status.mark == Mark::Holder) {
         if query.kind.stores()
             && let Some(mark) = attacker(scene, query, peer)
@@ -239,6 +252,8 @@ pub(crate) fn record_statuses(scene: &Scene, query: &Query, lookup: &Lookup) -> 
             *status = Status::new(Mark::Responded, "ignores it");
         } else if *peer != local_peer && (query.finished.is_some() || query.kind.is_provide()) {
             *status = match holders.get(peer) {
+                Holding::Copy if is_real_announcement => Status::new(Mark::Holder, KNOWS_PROVIDER),
+                Holding::Nothing if is_real_announcement => Status::new(Mark::FormerHolder, RETURNED_NONE),
                 Holding::Copy => continue,
                 Holding::Gone => Status::new(Mark::Lost, "now gone"),
                 Holding::OtherValue => Status::new(Mark::FormerHolder, "outdated"),
@@ -271,7 +286,7 @@ fn store_status(query: &Query, peer: &LookupPeer) -> Option<Status> {
         (_, Some(StoreStatus::Pending)) if query.finished.is_some() => (Mark::Unused, "unconfirmed"),
         (_, Some(StoreStatus::Pending)) => (Mark::Waiting, "storing"),
         (_, None) if query.kind == Kind::Providers && peer.has_record && !peer.is_late => {
-            (Mark::Holder, "knows a provider")
+            (Mark::Holder, KNOWS_PROVIDER)
         }
         (_, None) => return None,
     };

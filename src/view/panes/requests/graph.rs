@@ -78,7 +78,7 @@ pub(super) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene) {
     if peak(|sample| sample.sent.max(sample.failed)) == 0 {
         note(canvas, lower, "outgoing");
     }
-    frame::draw_legend(canvas, area, scene, &legend(scene, &samples), Overflow::default());
+    frame::draw_statistics(canvas, area, scene, &legend(scene, &samples), Overflow::default());
 }
 
 /// Returns one sample per second, oldest first.

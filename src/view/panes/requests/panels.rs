@@ -75,7 +75,7 @@ fn draw_bars(canvas: &mut Canvas, area: Rect, inside: Rect, scene: &Scene, bars:
     };
     canvas.write_lines(inside, shown.iter().map(to_line).collect());
     let hidden = bars.len() - shown.len();
-    frame::draw_legend(
+    frame::draw_statistics(
         canvas,
         area,
         scene,
@@ -107,7 +107,7 @@ pub(super) fn draw_response_times(canvas: &mut Canvas, area: Rect, scene: &Scene
             legend.push(name, Style::new(), text::format_short_duration(time));
         }
     }
-    frame::draw_legend(canvas, area, scene, &legend, Overflow::default());
+    frame::draw_statistics(canvas, area, scene, &legend, Overflow::default());
 }
 
 /// Returns at most `max_rows` bins that cover all times. Neighboring bins are merged if there are too many.
@@ -263,7 +263,7 @@ pub(super) fn draw_types(canvas: &mut Canvas, area: Rect, scene: &Scene) {
             }
         }
     }
-    frame::draw_legend(canvas, area, scene, &legend, Overflow::default());
+    frame::draw_statistics(canvas, area, scene, &legend, Overflow::default());
 }
 
 #[cfg(test)]
