@@ -320,7 +320,7 @@ impl Records {
     }
 
     /// Returns the value of a key, followed by its provider records.
-    fn with_key(&self, key: &Key) -> impl Iterator<Item = &RecordEntry> {
+    pub fn with_key(&self, key: &Key) -> impl Iterator<Item = &RecordEntry> {
         // The key of a query can have a reported position, which the keys of records do not.
         let following = self.ids.range(RecordIdentity::new(Key::new(key.bytes()), None)..);
         following.take_while(|(item, _)| item.key.bytes() == key.bytes()).filter_map(|(_, id)| self.by_id.get(id))

@@ -2,7 +2,7 @@
 
 mod slow;
 
-use super::{create_lan, laptop::Laptop, net::Lan};
+use super::{create_lan, laptop::Laptop, net::Lan, start_tui};
 use crate::common::{assertions::assert_contains, process::RunToEnd as _, report_skipped};
 
 const FIREWALL_RULES: &str = "table inet fw { chain in { type filter hook input priority 0; policy drop; \
@@ -81,4 +81,19 @@ fn direct_requests_use_the_connection_of_a_peer_that_cannot_be_dialed() {
     let announced = listening["address"].as_str().expect("the address is a string");
     open.expect(&format!("ask {announced}/p2p/{peer} foo"), "value bar");
     open.expect(&format!("ping {peer}"), "could not connect");
+}
+
+#[test]
+fn empty_provider_list_of_a_firewalled_holder_proves_nothing() {
+    let Some(lan) = lan_with_firewalls(&[1]) else { return };
+    let mut provider = start_tui(&lan, 3, &["--no-mdns", "--listen", "/ip4/10.99.0.3/tcp/4001"]);
+    provider.wait_for("listening on");
+    let _holder = Laptop::start(&lan, 1, &["--no-mdns", "--peer", "10.99.0.3:4001"]);
+    provider.wait_for("Routing table · 1 peer");
+    provider.run("provide film", "told 1 peer");
+    provider.run("copies --providers film", "✗ copies");
+
+    provider.type_line("records");
+    provider.wait_for("sent; returned none");
+    provider.wait_for("▣ sent");
 }

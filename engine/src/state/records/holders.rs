@@ -28,7 +28,7 @@ use sightings::{RecordLog, Sighting};
 pub struct Subject<'a> {
     kind: RecordKind,
     key: &'a Key,
-    /// Without a provider, the record of any provider counts.
+    /// The provider in question. Only a demo network tells its record from those of other providers.
     provider: Option<PeerId>,
     /// The value in this node's store, if copies are compared with that instead of the latest.
     value: Option<&'a RecordEntry>,

@@ -255,7 +255,7 @@ impl<'a> Copies<'a> {
             Evidence::Complete if self.has_own_copy() => format!("{subject} is only on this node."),
             Evidence::Complete if self.is_lost() => format!("{subject} is lost: every node that held it has stopped."),
             Evidence::Complete => format!("{subject} is not stored on any demo node."),
-            _ if self.has_own_copy() => format!("{subject} is on this node. No peer has confirmed a copy."),
+            _ if self.has_own_copy() => format!("{subject} is on this node. No peer is known to have a copy now."),
             _ => format!("{subject} is not known to be stored anywhere."),
         };
 

@@ -52,6 +52,7 @@ pub(crate) fn write(page: &mut PageWriter, scene: &Scene, record: &RecordEntry) 
             page.note(&format!("Not checked.{}", if can_check { &advice } else { "" }));
             return Legend::default();
         }
+        Evidence::Seen(_) if holders.peers_with(Holding::Copy).next().is_none() => {}
         Evidence::Seen(at) => page.note(&format!("Last seen {}", text::format_ago(at, now))),
         Evidence::Sent => page.note("Peers do not acknowledge provider records"),
         Evidence::Complete => page.note("As the demo network knows them"),
@@ -82,6 +83,10 @@ pub(crate) fn write(page: &mut PageWriter, scene: &Scene, record: &RecordEntry) 
     let mut holdings: Vec<Holding> = peers.iter().map(|peer| holders.get(peer)).collect();
     holdings.sort_unstable();
     let mut legend = Legend::default();
+    let is_about_any_provider = record.identity.provider().is_some() && holders.evidence != Evidence::Complete;
+    if is_about_any_provider && holdings.contains(&Holding::Copy) {
+        legend.push_span(symbol(scene, Holding::Copy).0, "knows a provider");
+    }
     for (glyph, meaning) in holdings.into_iter().map(|holding| symbol(scene, holding)) {
         legend.push_span(glyph, meaning);
     }

@@ -21,14 +21,17 @@ use network::{Network, Setup};
 async fn play(setup: Setup, steps: &[impl AsRef<str>]) -> Network {
     let mut network = Network::start(setup).await;
     for step in steps {
-        let before = network.truth().await;
-        let outcome = network.play(step.as_ref()).await;
-        if let Some(outcome) = outcome {
-            claims::check_command(&mut network, &outcome, &before).await;
-        }
-        checks::check_all(&mut network).await;
+        play_checked(&mut network, step.as_ref()).await;
     }
     network
+}
+
+async fn play_checked(network: &mut Network, step: &str) {
+    let before = network.truth().await;
+    if let Some(outcome) = network.play(step).await {
+        claims::check_command(network, &outcome, &before).await;
+    }
+    checks::check_all(network).await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 1)]

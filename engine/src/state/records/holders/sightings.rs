@@ -3,8 +3,8 @@
 //! News is always about the current value. When that changes, peers may have got the new one too, so nothing that was
 //! seen before counts any longer.
 //!
-//! A list of providers proves presence, but never absence: rust-libp2p omits the requester and providers without an
-//! address, and returns at most k.
+//! An empty list of providers proves absence only if it was sent to another identity, because rust-libp2p leaves out the
+//! requester.
 
 use std::{borrow::Cow, collections::BTreeMap, sync::Arc, time::Duration};
 
@@ -29,6 +29,7 @@ const KEPT_QUERIES: u64 = 1_024;
 /// This is enough for several generations of the k closest peers.
 const MAX_PEERS: usize = 128;
 const MAX_VALUE_CHARS: usize = 24;
+const RETURNED_NONE: &str = "returned none";
 /// TTLs are sent in whole seconds, so a copy can expire this much earlier than computed.
 const TTL_RESOLUTION: Duration = Duration::from_secs(1);
 
@@ -63,6 +64,8 @@ pub(super) struct Sighting {
     providers: Vec<PeerId>,
     /// When it was last sent this node's announcement.
     announced_at: Option<Timestamp>,
+    /// Whether it returned no provider, but may have left out this node.
+    is_inconclusive: bool,
 }
 
 impl Sighting {
@@ -74,13 +77,14 @@ impl Sighting {
             value: None,
             providers: Vec::new(),
             announced_at: None,
+            is_inconclusive: false,
         }
     }
 
     fn from_empty_response(at: Timestamp, kind: RecordKind) -> Self {
         match kind {
             RecordKind::Value => Self::new(at, Holding::Nothing, "has no copy"),
-            RecordKind::Provider => Self::new(at, Holding::Unchecked, "returned none"),
+            RecordKind::Provider => Self { is_inconclusive: true, ..Self::new(at, Holding::Unchecked, RETURNED_NONE) },
         }
     }
 
@@ -90,19 +94,20 @@ impl Sighting {
 
     /// Returns what this says about one value or provider, and when that was so.
     pub(super) fn about(&self, subject: Subject, local_peer: PeerId) -> (Timestamp, NodeHolding) {
-        let with_holding = |holding| NodeHolding { holding, ..self.seen.clone() };
         if let Some((shown, value)) = subject.value.zip(self.value.as_ref()) {
-            return (self.at, with_holding(if value.is_in(shown) { Holding::Copy } else { Holding::OtherValue }));
+            let holding = if value.is_in(shown) { Holding::Copy } else { Holding::OtherValue };
+            return (self.at, NodeHolding { holding, ..self.seen.clone() });
         }
         let is_other_provider = subject.provider.is_some_and(|provider| provider != local_peer);
         let announced_at = if is_other_provider { None } else { self.announced_at };
         match (self.seen.holding, subject.provider, announced_at) {
-            (_, Some(provider), _) if self.providers.contains(&provider) => {
-                (self.at, NodeHolding::new(Holding::Copy, "returned this provider"))
+            (_, Some(provider), _) if !self.providers.is_empty() => {
+                let which = if self.providers.contains(&provider) { "this" } else { "another" };
+                (self.at, NodeHolding::new(Holding::Copy, format!("returned {which} provider")))
             }
-            (Holding::Copy, Some(_), Some(at)) => (at, NodeHolding::new(Holding::Sent, "sent; knows a provider")),
-            (Holding::Copy, Some(_), None) => (self.at, with_holding(Holding::Unchecked)),
-            (Holding::Unchecked, _, Some(at)) => (at, NodeHolding::new(Holding::Sent, "sent")),
+            (Holding::Unchecked, _, Some(at)) => {
+                (at, NodeHolding::new(Holding::Sent, if self.is_inconclusive { "sent; returned none" } else { "sent" }))
+            }
             _ => (self.at, self.seen.clone()),
         }
     }
@@ -149,14 +154,14 @@ impl RecordLog {
 
     fn add(&mut self, peer: PeerId, mut sighting: Sighting) {
         if let Some(earlier) = self.peers.get_mut(&peer) {
-            // An announcement takes nothing from what the peer has returned.
-            if earlier.at > sighting.at || sighting.announced_at.is_some() && earlier.seen.holding == Holding::Copy {
+            if earlier.at > sighting.at || sighting.is_inconclusive && earlier.seen.holding == Holding::Nothing {
                 earlier.announced_at = earlier.announced_at.max(sighting.announced_at);
                 return;
             }
             // A query that is saved again replaces its own announcement, which may have failed since.
             sighting.announced_at = sighting.announced_at.or(earlier.announced_at.filter(|at| *at < sighting.at));
             if sighting.seen.holding == Holding::Nothing {
+                sighting.announced_at = None;
                 // A copy that is missing before its expiry was lost, and must not be reported as expired.
                 sighting.expires_at = earlier.expires_at.filter(|time| *time <= sighting.at.after(TTL_RESOLUTION));
             } else if sighting.seen.holding == earlier.seen.holding {
@@ -414,6 +419,10 @@ fn checked_sighting(copy: &PeerCopy, kind: RecordKind, at: Timestamp) -> Sightin
     match &copy.failure {
         Some(failure) => Sighting::new(at, Holding::Unchecked, failure.to_string()),
         None if copy.has_record => Sighting::from_providers(at, copy.providers.clone()),
+        // On the open connection, the request comes from this node itself.
+        None if kind == RecordKind::Provider && !copy.used_open_connection => {
+            Sighting::new(at, Holding::Nothing, RETURNED_NONE)
+        }
         None => Sighting::from_empty_response(at, kind),
     }
 }

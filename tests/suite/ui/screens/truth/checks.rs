@@ -12,7 +12,7 @@ use kadscope::{
 use kadscope_engine::{
     command::{ChangeFilter, Listing},
     export::render_document,
-    state::{PeerStatus, Query},
+    state::{PeerStatus, Query, records::RecordEntry},
 };
 use serde_json::Value;
 
@@ -110,8 +110,20 @@ fn is_marked_as_outdated(tree: &Frame) -> bool {
 
 /// Returns the peers that the screens mark as holders, and asserts that F4, F6 and F7 agree on them.
 pub(super) fn shown_holders(world: &World, kind: RecordKind, key: &Key) -> Peers {
-    let mut values = world.state.records.iter().filter(|(_, record)| record.identity.provider().is_none());
-    let record = values.find(|(_, record)| kind == RecordKind::Value && record.identity.key == *key);
+    let is_subject = |record: &RecordEntry| {
+        record.identity.key == *key && record.identity.provider().is_none() == (kind == RecordKind::Value)
+    };
+    let records: Vec<_> = world.state.records.iter().filter(|(_, record)| is_subject(record)).collect();
+    // The store lacks the providers that were announced elsewhere in a demo, and this node after `unprovide`.
+    let has_announced = typed_queries(world).any(|query| query.kind == Kind::Provide && query.key == *key);
+    let is_only_provider = |provider: PeerId| {
+        (provider == world.state.session.peer || !has_announced)
+            && world.demo.provider_holders(key, &provider).count() == world.demo.holders(kind, key).count()
+    };
+    let record = match records[..] {
+        [(id, record)] if record.identity.provider().is_none_or(is_only_provider) => Some((id, record)),
+        _ => None,
+    };
     let f7 = record.map(|(id, _)| draw(&world.clone().with_selection(Pane::Records, Row::Record(id))).text());
     let query = typed_queries(world).find(|query| query.key == *key && RecordKind::for_query(query.kind) == kind);
     let Some(query) = query else { return marked_rows(world, &f7.unwrap_or_default(), "■") };
@@ -123,6 +135,9 @@ pub(super) fn shown_holders(world: &World, kind: RecordKind, key: &Key) -> Peers
         && !is_marked_as_outdated(&f6)
     {
         assert!(marked_rows(world, &f7, "■") == holders, "F6 and F7 name different holders:\n{}\n{f7}", f6.text());
+        if kind == RecordKind::Provider && !world.demo.exists() {
+            assert_provider_glyphs_agree(world, &f6, &f7);
+        }
     }
     let f4 = draw(&with_query(world, query)).pane_text(Pane::Queries);
     assert!(
@@ -136,6 +151,18 @@ pub(super) fn shown_holders(world: &World, kind: RecordKind, key: &Key) -> Peers
         assert!(!f4.lines().any(is_open), "a finished query is still waiting:\n{f4}");
     }
     holders
+}
+
+fn assert_provider_glyphs_agree(world: &World, f6: &Frame, f7: &str) {
+    // F6 also draws the lookup, so its cross may stand for a failed request. It leaves out visitors.
+    let crossed = marked_leaves(world, f6, "×");
+    let is_comparable =
+        |peer: &PeerId| !crossed.contains(peer) && world.state.peers.get(peer).is_some_and(|peer| !peer.is_hidden());
+    for glyph in ["▣", "□", "?", "×"] {
+        let [listed, drawn] = [marked_rows(world, f7, glyph), marked_leaves(world, f6, glyph)]
+            .map(|peers| peers.into_iter().filter(is_comparable).collect::<Peers>());
+        assert!(listed == drawn, "F6 and F7 differ in {glyph}:\n{}\n{f7}", f6.text());
+    }
 }
 
 /// Each bucket's row counts its peers, and names them unless it has room only for slots.
@@ -275,10 +302,16 @@ fn compare_members(world: &World, network: &Network) -> Comparison {
     compare("the peers that nobody has started", &strangers, &Peers::new())
 }
 
-/// Each holder in F7 has the very value or provider that this node's store has.
+/// Each holder in F7 has the very record that this node's store has. Outside a demo, any provider of the key counts.
 fn compare_records(world: &World, truth: &Truth, silent_losers: &Peers) -> Comparison {
     for (id, record) in world.state.records.iter() {
-        let stored = |peer: &PeerId| truth.get(peer)?.records.find(&record.identity).map(|record| &record.value);
+        let is_match = |other: &&RecordEntry| match record.identity.provider() {
+            Some(_) if !world.demo.exists() => other.identity.provider().is_some(),
+            _ => other.identity == record.identity,
+        };
+        let stored = |peer: &PeerId| {
+            truth.get(peer)?.records.with_key(&record.identity.key).find(is_match).map(|record| &record.value)
+        };
         let f7 = draw(&world.clone().with_selection(Pane::Records, Row::Record(id))).text();
         let mut wrong = marked_rows(world, &f7, "■");
         wrong.retain(|peer| {

@@ -40,7 +40,13 @@ pub(super) async fn check_command(network: &mut Network, outcome: &Outcome, befo
                 !world.demo.exists()
                     || query.lookup().is_some_and(|lookup| lookup.closest_responders().any(|close| close.id == **peer))
             };
-            !neighbors.iter().filter(is_asked).any(|peer| query.kind.stores() || is_holder(peer))
+            // A peer leaves out the provider that is asking.
+            let can_return = |peer: &PeerId| {
+                let mut providers =
+                    after[peer].records.with_key(&query.key).filter_map(|record| record.identity.provider());
+                is_holder(peer) && (query.kind != Kind::Providers || providers.any(|provider| provider != own))
+            };
+            !neighbors.iter().filter(is_asked).any(|peer| query.kind.stores() || can_return(peer))
         }
         "restart" => world.demo.nodes.iter().all(|node| before.contains_key(&node.peer)),
         _ => match parse_command(line, &world.state, &world.demo).expect("a valid command") {

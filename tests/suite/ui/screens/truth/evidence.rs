@@ -6,7 +6,7 @@ use super::{
     super::*,
     checks::{draw, typed_queries, with_query},
     network::{Network, Setup},
-    play,
+    play, play_checked,
 };
 use crate::common::{
     NodeHarness,
@@ -45,6 +45,9 @@ async fn play_providers(steps: &[&str]) -> Network {
 }
 
 async fn dial(network: &mut Network, peer: &ScriptedPeer) {
+    network.names.insert(peer.peer, "scripted".to_owned());
+    // It has no store that the screens could be compared with.
+    network.silent_losers.insert(peer.peer);
     network.play(&format!("alice: dial {}", peer.address)).await;
     let is_added = || network.members["alice"].live().state.buckets.bucket_containing(&peer.peer).is_some();
     wait_until_async(is_added, || "the peer is not in the table".to_owned()).await;
@@ -53,13 +56,14 @@ async fn dial(network: &mut Network, peer: &ScriptedPeer) {
 #[tokio::test]
 async fn empty_provider_list_leaves_an_announcement_as_sent() {
     let mut network = play_providers(&["join alice", "join bob", "alice: provide film"]).await;
-    network.play("alice: providers film").await;
+    play_checked(&mut network, "alice: providers film").await;
     assert_shows(&query_view(&network, "alice", Pane::Queries), "returned none");
     assert_shows(&query_view(&network, "alice", Pane::Nodes), "was sent to its closest known peer");
-    assert_shows(&record_view(&network, "alice", Some("alice")), "(bob)  sent");
+    assert_shows(&record_view(&network, "alice", Some("alice")), "(bob)  sent; returned none");
+    assert_shows(&query_view(&network, "alice", Pane::Queries), "Peers may leave out the provider that is asking.");
 
-    network.play("alice: unprovide film").await;
-    network.play("alice: providers film").await;
+    play_checked(&mut network, "alice: unprovide film").await;
+    play_checked(&mut network, "alice: providers film").await;
     assert_shows(&query_view(&network, "alice", Pane::Queries), "no close peer returned a provider");
 }
 
@@ -75,13 +79,15 @@ async fn copies_page_says_why_no_peer_was_checked() {
 async fn only_direct_requests_say_which_provider_a_peer_knows() {
     let mut network =
         play_providers(&["join alice", "join bob", "join carol", "alice: provide film", "carol: provide film"]).await;
-    network.play("alice: providers film").await;
+    play_checked(&mut network, "alice: providers film").await;
     for provider in ["alice", "carol"] {
         let f7 = record_view(&network, "alice", Some(provider));
-        assert_eq!(f7.matches("knows a provider").count(), 2, "{f7}");
+        assert_eq!(f7.matches("  knows a provider").count(), 2, "{f7}");
+        assert_eq!(f7.matches('■').count(), 3, "{f7}");
+        assert_shows(&f7, "■ knows a provider");
     }
     for (line, count) in [("alice: ask @bob film", 1), ("alice: copies --providers film", 2)] {
-        network.play(line).await;
+        play_checked(&mut network, line).await;
         let f7 = record_view(&network, "alice", Some("carol"));
         assert_eq!(f7.matches("returned this provider").count(), count, "{f7}");
     }
@@ -92,9 +98,54 @@ async fn sighting_of_a_provider_is_not_renewed() {
     let mut network =
         play_providers(&["join alice", "join bob", "join carol", "bob: provide film", "carol: provide film"]).await;
     for step in ["alice: copies --providers film", "bob: unprovide film", "alice: providers film"] {
-        network.play(step).await;
+        play_checked(&mut network, step).await;
     }
-    assert_hides(&record_view(&network, "alice", Some("bob")), "returned this provider");
+    let f7 = record_view(&network, "alice", Some("bob"));
+    assert_shows(&f7, "(bob)    knows a provider");
+    assert_hides(&f7, "returned this provider");
+
+    play_checked(&mut network, "alice: ask @bob film").await;
+    assert_shows(&record_view(&network, "alice", Some("bob")), "(bob)    returned another provider");
+}
+
+#[tokio::test]
+async fn provider_that_has_responded_is_a_holder_in_every_view() {
+    let mut network = play_providers(&["join alice", "join bob", "bob: provide film"]).await;
+    play_checked(&mut network, "alice: providers film").await;
+    let bob = short_id(&network.members["bob"].peer());
+    assert_shows(&record_view(&network, "alice", Some("bob")), &format!("■ {bob} (bob)  knows a provider"));
+}
+
+#[tokio::test]
+async fn copies_proves_an_absence_until_the_next_announcement() {
+    let bob =
+        ScriptedPeer::start_with_agent("test", |kind, _| ScriptedResponse::Bytes(encode_message(kind, &[]))).await;
+    let mut network = play(Setup::Regular, &["join alice"]).await;
+    dial(&mut network, &bob).await;
+    for (command, glyph, words) in [
+        ("provide", "▣", "sent"),
+        ("copies --providers", "□", "returned none"),
+        ("providers", "□", "returned none"),
+        ("provide", "▣", "sent"),
+    ] {
+        play_checked(&mut network, &format!("alice: {command} film")).await;
+        let f7 = record_view(&network, "alice", Some("alice"));
+        assert_shows(&f7, &format!("{glyph} {}  {words}", short_id(&bob.peer)));
+        assert_hides(&f7, "Last seen");
+        assert_hides(&f7, "provider_copies");
+    }
+    let f4 = query_view(&network, "alice", Pane::Queries);
+    assert_shows(&f4, "✗ copies film ");
+    assert_hides(&f4, "provider_copies");
+}
+
+#[tokio::test]
+async fn copy_of_a_peer_that_has_left_was_confirmed_but_is_gone() {
+    let network = play(Setup::Regular, &["join alice", "join bob", "alice: put foo bar", "later", "quit bob"]).await;
+    assert_shows(&query_view(&network, "alice", Pane::Nodes), "No peer is known to have a copy now.");
+    let f7 = record_view(&network, "alice", None);
+    assert_shows(&f7, "(bob)  has left");
+    assert_hides(&f7, "Last seen");
 }
 
 #[tokio::test]
@@ -110,7 +161,7 @@ async fn holder_that_does_not_respond_is_not_checked() {
     let mut network = play(Setup::Regular, &["join alice", "join bob"]).await;
     dial(&mut network, &carol).await;
     for step in ["alice: put foo bar", "alice: get foo", "alice: get foo"] {
-        network.play(step).await;
+        play_checked(&mut network, step).await;
     }
     assert_shows(&record_view(&network, "alice", None), &format!("? {}", short_id(&carol.peer)));
 }
@@ -123,7 +174,7 @@ async fn every_response_counts_and_the_oldest_dates_them_all() {
     // After their greetings, the nodes do not compare their values again.
     let steps = ["join alice", "alice: put foo bar", "join bob", "await foo", "join carol", "await foo", "later"];
     let mut network = play(Setup::Regular, &steps).await;
-    network.play("alice: ask @bob foo").await;
+    play_checked(&mut network, "alice: ask @bob foo").await;
     assert_shows(&query_view(&network, "alice", Pane::Nodes), "min ago on both");
 }
 
@@ -136,7 +187,7 @@ async fn peer_that_ignores_a_key_is_neither_a_holder_nor_gone() {
     let mut network = play(Setup::Regular, &["join alice", "join bob"]).await;
     dial(&mut network, &js).await;
     for step in ["alice: provide film", "alice: providers film"] {
-        network.play(step).await;
+        play_checked(&mut network, step).await;
         assert_shows(&record_view(&network, "alice", Some("alice")), &format!("□ {}", short_id(&js.peer)));
     }
 }
@@ -146,7 +197,9 @@ async fn copies_are_compared_with_the_value_that_is_shown() {
     let steps = ["demo: put color red", "demo: be n5", "demo: put color blue", "demo: be n0", "demo: get color"];
     let network = play(Setup::Demo, &steps).await;
     assert_shows(&record_view(&network, "demo", None), "≠ n5");
-    assert_hides(&query_view(&network, "demo", Pane::Queries), "publisher, n0");
+    let f4 = query_view(&network, "demo", Pane::Queries);
+    assert_shows(&f4, "has “blue”");
+    assert_hides(&f4, "publisher, n0");
 }
 
 #[tokio::test]
@@ -165,7 +218,9 @@ async fn expired_copy_of_a_demo_node_is_no_copy() {
     demo.select_node("n1").await;
     let has_expired = || demo.state.records.iter().all(|(_, record)| record.is_expired(demo.now()));
     wait_until_async(has_expired, || "the copy does not expire".to_owned()).await;
-    assert_hides(&demo.run_ok("copies foo").await, "this node holds a copy");
+    let result = demo.run_ok("copies foo").await;
+    assert_shows(&result, "held by ");
+    assert_hides(&result, "this node holds a copy");
 }
 
 #[tokio::test]
@@ -176,7 +231,9 @@ async fn paused_lookup_has_reached_nobody() {
     demo.wait_for_state(|state| state.queries.running_count() == 1).await;
     let world =
         World { state: demo.state.clone(), demo: demo.demo.borrow().clone(), now: demo.now(), ..World::real(false) };
-    assert_hides(&draw(&world.with_pane(Pane::Nodes)).text(), "The lookup reached");
+    let f6 = draw(&world.with_pane(Pane::Nodes)).text();
+    assert_shows(&f6, "▸ next");
+    assert_hides(&f6, "The lookup reached");
 }
 
 #[tokio::test]
