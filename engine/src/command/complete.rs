@@ -103,6 +103,9 @@ fn is_in_decoration(line: &str, cursor: usize) -> bool {
     (has_prefix && cursor < command.start) || (has_suffix && cursor > command.end)
 }
 
+/// The options that are followed by a path.
+const PATH_OPTIONS: [&str; 2] = ["file", "output"];
+
 /// The word that is being completed.
 struct WordAtCursor {
     /// The position among the words of the line, where 0 is the command name.
@@ -151,7 +154,18 @@ impl WordAtCursor {
     fn expected_argument(&self, line: &str) -> Option<&'static str> {
         let mut words = command_words(line);
         let syntax = table::find(words.next()?.raw)?.arguments.split_whitespace();
-        let position = words.take(self.index - 1).filter(|word| super::words::option_name(word.raw).is_none()).count();
+        let mut position = 0;
+        let mut earlier = words.take(self.index - 1);
+        while let Some(word) = earlier.next() {
+            match super::words::option_name(word.raw) {
+                // If the path is still missing, it is the word at the cursor.
+                Some(name) if PATH_OPTIONS.iter().any(|option| option.eq_ignore_ascii_case(name)) => {
+                    earlier.next()?;
+                }
+                Some(_) => {}
+                None => position += 1,
+            }
+        }
         let variadic = syntax.clone().next_back().filter(|last| last.ends_with('…'));
         syntax.filter(|argument| !argument.starts_with("[--")).nth(position).or(variadic)
     }
@@ -338,6 +352,15 @@ mod tests {
         let mut peers = ["n0", "n1", "n10", "kQ7vab"].into_iter().map(str::to_owned);
         let sources = CompletionSources { keys: &mut keys.iter(), peers: &mut peers, names: &[], ids: None };
         complete(&line.replace('▏', ""), cursor, sources)
+    }
+
+    #[test]
+    fn keys_are_offered_after_a_path_but_not_for_it() {
+        for command in ["put --file", "get --output"] {
+            assert_eq!(complete_at_marker(&format!("{command} ▏")).candidates, []);
+            assert_eq!(complete_at_marker(&format!("{command} mee▏")).candidates, []);
+            assert_eq!(complete_at_marker(&format!("{command} \"a b\" mee▏")).candidates[0].word, "meeting");
+        }
     }
 
     #[test]
