@@ -336,9 +336,7 @@ fn key_action(key: &KeyEvent, ui: &Ui) -> Option<Action> {
         return Some(action);
     }
     match normalize_key(key) {
-        (KeyCode::Char(character), modifiers) if inserts_text(modifiers) => {
-            Some(Action::Edit(InputRequest::InsertChar(character)))
-        }
+        (KeyCode::Char(character), KeyModifiers::NONE) => Some(Action::Edit(InputRequest::InsertChar(character))),
         _ => None,
     }
 }
@@ -356,17 +354,16 @@ fn active_bindings(ui: &Ui) -> impl Iterator<Item = &'static Binding> {
     BINDINGS.iter().filter(|binding| active_scopes(ui).contains(&binding.scope) && binding.condition.is_met(ui))
 }
 
-/// Returns whether a character key with these modifiers inserts text. Windows reports `AltGr` as Ctrl and Alt.
-fn inserts_text(modifiers: KeyModifiers) -> bool {
-    modifiers.is_empty() || (cfg!(windows) && modifiers == KeyModifiers::CONTROL | KeyModifiers::ALT)
-}
-
 /// Normalizes a key to the form used in [`BINDINGS`]. Terminals differ in whether they report Shift along with the
 /// shifted key.
 fn normalize_key(key: &KeyEvent) -> (KeyCode, KeyModifiers) {
     let without_shift = key.modifiers - KeyModifiers::SHIFT;
     match key.code {
         KeyCode::Char(_) if without_shift.is_empty() => (key.code, without_shift),
+        // Windows reports AltGr as Ctrl and Alt, along with the character that it has produced.
+        KeyCode::Char(_) if cfg!(windows) && without_shift == KeyModifiers::CONTROL | KeyModifiers::ALT => {
+            (key.code, KeyModifiers::NONE)
+        }
         KeyCode::Char(character) => (KeyCode::Char(character.to_ascii_lowercase()), without_shift),
         KeyCode::Tab if key.modifiers.contains(KeyModifiers::SHIFT) => (KeyCode::BackTab, without_shift),
         KeyCode::BackTab => (KeyCode::BackTab, without_shift),

@@ -16,12 +16,13 @@ const ALT: KeyModifiers = KeyModifiers::ALT;
 pub static BINDINGS: &[Binding] = &[
     // Editing the command line.
     Binding {
-        keys: "Enter",
+        keys: "Enter Ctrl-J",
         description: "run the command",
         scope: Scope::CommandLine,
         condition: Precondition::Always,
         hint: Some(Hint::new("Enter", HintLabel::Run)),
-        chords: &[(KeyCode::Enter, NONE, Action::Submit)],
+        // A line that was typed before the terminal entered raw mode ends in a line feed.
+        chords: &[(KeyCode::Enter, NONE, Action::Submit), (KeyCode::Char('j'), CTRL, Action::Submit)],
     },
     Binding {
         keys: "Tab Shift-Tab",
@@ -225,7 +226,7 @@ pub static BINDINGS: &[Binding] = &[
     // Searching the history.
     Binding {
         keys: "Enter Tab arrows Home End",
-        description: "accept the match",
+        description: "accept the match, as does any other key that moves the cursor",
         scope: Scope::Search,
         condition: Precondition::Always,
         hint: Some(Hint::new("Enter", HintLabel::UseMatch)),
@@ -238,6 +239,18 @@ pub static BINDINGS: &[Binding] = &[
             (KeyCode::Right, NONE, Action::Submit),
             (KeyCode::Home, NONE, Action::Edit(InputRequest::GoToStart)),
             (KeyCode::End, NONE, Action::Submit),
+            (KeyCode::Char('a'), CTRL, Action::Edit(InputRequest::GoToStart)),
+            (KeyCode::Char('b'), CTRL, Action::Edit(InputRequest::GoToPrevChar)),
+            (KeyCode::Char('p'), CTRL, Action::Submit),
+            (KeyCode::Char('n'), CTRL, Action::Submit),
+            (KeyCode::Char('e'), CTRL, Action::Submit),
+            (KeyCode::Char('f'), CTRL, Action::Submit),
+            (KeyCode::Left, CTRL, Action::Edit(InputRequest::GoToPrevWord)),
+            (KeyCode::Left, ALT, Action::Edit(InputRequest::GoToPrevWord)),
+            (KeyCode::Char('b'), ALT, Action::Edit(InputRequest::GoToPrevWord)),
+            (KeyCode::Right, CTRL, Action::Submit),
+            (KeyCode::Right, ALT, Action::Submit),
+            (KeyCode::Char('f'), ALT, Action::Submit),
         ],
     },
     Binding {

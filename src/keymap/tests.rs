@@ -398,3 +398,36 @@ fn unbound_key_with_alt_is_escape_and_that_key() {
     assert!(!is_split(KeyCode::Char('b'), &ui_with(Focus::Prompt, "get a", None)), "moves by a word");
     assert!(is_split(KeyCode::Char('p'), &ui_with(Focus::Filter, "", None)));
 }
+
+#[test]
+fn line_feed_runs_only_a_line_with_text() {
+    let line_feed = |line| press(KeyCode::Char('j'), KeyModifiers::CONTROL, &ui_with(Focus::Prompt, line, None));
+    assert_eq!(line_feed("get a"), Some(Action::Submit));
+    assert_eq!(line_feed(""), None);
+}
+
+#[test]
+fn alt_gr_on_windows_is_the_character_that_it_produces() {
+    let ui = Ui::default();
+    for key in ['?', '@', 'Ą'].map(KeyCode::Char) {
+        let expected = if cfg!(windows) { press(key, KeyModifiers::NONE, &ui) } else { None };
+        assert_eq!(press(key, KeyModifiers::CONTROL | KeyModifiers::ALT, &ui), expected, "{key}");
+    }
+}
+
+#[test]
+fn every_key_that_moves_the_cursor_accepts_a_match() {
+    use InputRequest::{GoToEnd, GoToNextChar, GoToNextWord, GoToPrevChar, GoToPrevWord, GoToStart};
+
+    let typed = [Action::Paste("get a".to_owned()), Action::Submit];
+    let searching = after(after(Ui::default(), typed), [Action::SearchHistory, Action::Paste("get".to_owned())]);
+    for (code, modifiers, action) in BINDINGS.iter().flat_map(|binding| binding.chords) {
+        if matches!(
+            action,
+            Action::Edit(GoToStart | GoToEnd | GoToPrevChar | GoToNextChar | GoToPrevWord | GoToNextWord)
+        ) {
+            let ui = after(searching.clone(), press(*code, *modifiers, &searching));
+            assert_eq!((ui.focus(), ui.prompt().line()), (Focus::Prompt, "get a"), "{modifiers} {code}");
+        }
+    }
+}
