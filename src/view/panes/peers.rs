@@ -1,6 +1,6 @@
 //! The Peers pane: every known peer, how it was found, and whether it is connected.
 
-use std::time::Duration;
+use std::{ops::RangeInclusive, time::Duration};
 
 use libp2p::multiaddr::Protocol;
 use ratatui::{layout::Rect, style::Style, text::Line, widgets::LineGauge};
@@ -39,6 +39,11 @@ const SNAPSHOT_DELAY: Duration = Duration::from_secs(1);
 const PING_CHART_WIDTH: usize = 12;
 /// From this width on, the table spells out the status and has the full addresses.
 const MIN_DETAILED_WIDTH: u16 = 70;
+/// From this width on, a hash has four groups of bits instead of three.
+const MIN_WIDTH_FOR_LONG_HASH: u16 = 50;
+const HASH_GROUP_WIDTH: usize = "0101 ".len();
+const MAX_CLAIMED_NAME_WIDTH: usize = 16;
+const BUCKET_WIDTH: usize = "pending".len();
 
 /// The priority of the count of connected peers in the title.
 const CONNECTED_PRIORITY: u8 = 3;
@@ -223,28 +228,21 @@ pub(crate) fn draw_table(canvas: &mut Canvas, area: Rect, scene: &Scene, pane: P
     let is_demo = demo.exists();
     let is_detailed = area.width >= MIN_DETAILED_WIDTH;
 
-    let name_width = if is_demo && demo.guests.iter().len() == 0 { demo_name_width(scene) } else { TAIL };
-    let status_width = if is_detailed { "× unreachable".chars().count() } else { 1 };
+    let peers: Vec<&Peer> = rows.iter().filter_map(|(_, row)| row.peer).collect();
     let has_addresses = !scene.hides.technical_data && (!is_demo || is_detailed);
     let has_announcements = is_detailed && !state.mdns.announcements.is_empty();
+    let has_charts = is_detailed && peers.iter().any(|peer| has_recent_ping(scene, peer));
     let active_peers = incoming::recent_senders(scene);
 
-    let widest = |format: fn(&Scene, &Peer) -> String| {
-        let peers = rows.iter().filter_map(|(_, row)| row.peer);
-        peers.map(|peer| text::width(&format(scene, peer))).fold(1, usize::max)
-    };
-    let (address_width, max_address_width) = match (is_detailed, is_demo) {
-        (true, true) => (11, widest(full_address)),
-        (true, false) => (24, widest(full_address)),
-        (false, _) => (widest(short_address).clamp(13, 15), 40),
-    };
-    let claimed_names = rows.iter().filter_map(|(_, row)| row.peer?.name.as_deref());
-    let claimed_width = claimed_names.map(|name| text::width(name).clamp("name".len(), 16)).max().unwrap_or(0);
-    let max_hash_width = if area.width >= 50 { 20 } else { 15 };
-    let max_bucket_width = if is_demo && !is_detailed { usize::MAX } else { 7 };
+    let name_width = id_width(scene);
+    let status_width = if is_detailed { "× unreachable".chars().count() } else { 1 };
+    let (address_width, max_address_width) = address_widths(scene, &peers, is_detailed).into_inner();
+    let claimed_width = claimed_name_width(&peers);
+    let max_hash_width = max_hash_width(area);
+    // A narrow demo table has no text that could take up the spare columns.
+    let max_bucket_width = if is_demo && !is_detailed { usize::MAX } else { BUCKET_WIDTH };
     let chart_width = PING_CHART_WIDTH + " max 999 ms".len();
-    let has_chart = |peer: &Peer| peer.rtt_history.recent(now, PING_CHART_WIDTH).flatten().next().is_some();
-    let has_charts = is_detailed && rows.iter().filter_map(|(_, row)| row.peer).any(has_chart);
+    let agent_width = widest(scene, &peers, agent);
 
     let quiet = |text: String| Line::styled(text, theme.quiet);
     let age = |then: Timestamp| quiet(text::format_age(then, now).unwrap_or_else(|| "now".to_owned()));
@@ -273,7 +271,7 @@ pub(crate) fn draw_table(canvas: &mut Canvas, area: Rect, scene: &Scene, pane: P
         .with(
             Column::text("hash").width(9).up_to(max_hash_width).only_if(is_demo && demo.ids.is_none()),
             |row, width| {
-                let bit_count = to_u16((width + 1) / 5 * 4);
+                let bit_count = to_u16((width + 1) / HASH_GROUP_WIDTH * 4);
                 Line::from(bits::with_shared_prefix(theme, &state.peers.position(&row.id), row.cpl, bit_count))
             },
         )
@@ -286,7 +284,7 @@ pub(crate) fn draw_table(canvas: &mut Canvas, area: Rect, scene: &Scene, pane: P
         .with(
             Column::number("bucket")
                 .sorts(sort, PeerColumn::Bucket)
-                .width(7)
+                .width(BUCKET_WIDTH)
                 .up_to(max_bucket_width)
                 .pinned_if(sort.column == PeerColumn::Bucket),
             |row, _| bucket(scene, row),
@@ -312,7 +310,7 @@ pub(crate) fn draw_table(canvas: &mut Canvas, area: Rect, scene: &Scene, pane: P
             pulse::ping_chart(scene, row.peer?, PING_CHART_WIDTH)
         })
         .with(
-            Column::text("agent").width(12).up_to(widest(agent)).only_if(is_detailed && !scene.hides.technical_data),
+            Column::text("agent").width(12).up_to(agent_width).only_if(is_detailed && !scene.hides.technical_data),
             |row, _| row.peer.map(|peer| agent(scene, peer)),
         )
         .with(Column::number("since").width(6).only_if(is_detailed), |row, _| {
@@ -320,6 +318,43 @@ pub(crate) fn draw_table(canvas: &mut Canvas, area: Rect, scene: &Scene, pane: P
         })
         .hide_first(if is_demo { HIDDEN_FIRST_IN_DEMO } else { HIDDEN_FIRST })
         .draw(canvas, area, scene, pane, rows);
+}
+
+fn widest(scene: &Scene, peers: &[&Peer], format: fn(&Scene, &Peer) -> String) -> usize {
+    peers.iter().map(|peer| text::width(&format(scene, peer))).fold(1, usize::max)
+}
+
+/// Guests have no demo names.
+fn id_width(scene: &Scene) -> usize {
+    if scene.demo.exists() && scene.demo.guests.iter().len() == 0 { demo_name_width(scene) } else { TAIL }
+}
+
+/// Returns 0 if no peer claims a name.
+fn claimed_name_width(peers: &[&Peer]) -> usize {
+    let names = peers.iter().filter_map(|peer| peer.name.as_deref());
+    names.map(|name| text::width(name).clamp("name".len(), MAX_CLAIMED_NAME_WIDTH)).max().unwrap_or(0)
+}
+
+/// Returns the width below which the addresses are left out, and the most that they can use.
+fn address_widths(scene: &Scene, peers: &[&Peer], is_detailed: bool) -> RangeInclusive<usize> {
+    const MAX_HOST_WIDTH: usize = 40;
+
+    match (is_detailed, scene.demo.exists()) {
+        (true, true) => "/memory/200".len()..=widest(scene, peers, full_address),
+        (true, false) => "/ip4/10.0.0.100/tcp/4001".len()..=widest(scene, peers, full_address),
+        (false, _) => {
+            widest(scene, peers, short_address).clamp("192.168.1.100".len(), "localhost:65535".len())..=MAX_HOST_WIDTH
+        }
+    }
+}
+
+fn max_hash_width(area: Rect) -> usize {
+    let groups = if area.width >= MIN_WIDTH_FOR_LONG_HASH { 4 } else { 3 };
+    groups * HASH_GROUP_WIDTH
+}
+
+fn has_recent_ping(scene: &Scene, peer: &Peer) -> bool {
+    peer.rtt_history.recent(scene.now, PING_CHART_WIDTH).flatten().next().is_some()
 }
 
 fn status_title(is_detailed: bool, is_ascending: Option<bool>) -> &'static str {
