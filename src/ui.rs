@@ -209,6 +209,7 @@ impl Ui {
             AppAction::OpenPage(page) => self.navigation.push_page(page.into()),
             AppAction::ClampScroll { max_scroll } => self.navigation.clamp_scroll(max_scroll),
             AppAction::ClampAreaScroll(limits) => self.navigation.scroll.clamp_to(limits),
+            AppAction::ReportLayout { has_tabs } => self.navigation.set_tabs(has_tabs),
             AppAction::SetReviewPosition(position) => self.review_position = position,
             AppAction::ConfirmCopy => self.confirm_copy(),
             AppAction::ClearPrompt => self.prompt.clear(),

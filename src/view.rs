@@ -22,7 +22,8 @@
 //! `pages`, `chrome` and `export`.
 //!
 //! A page, a zoomed pane or, in a small window, a caption's picture fills the whole body.
-//! Windows smaller than 80×20 show one pane at a time.
+//! A wide, low window has the Queries pane on the right, and everything else on the left. Other windows smaller than
+//! 80×20 show one pane at a time.
 
 mod chrome;
 mod diagrams;
@@ -45,15 +46,19 @@ pub use theme::{Charset, Colors, Theme, Themes};
 pub use widgets::canvas::FrameInfo;
 pub(crate) use widgets::text::width as display_width;
 
-use ratatui::{Frame, layout::Rect, text::Line};
+use ratatui::{
+    Frame,
+    layout::Rect,
+    text::{Line, Span},
+};
 
-use crate::ui::{ClickTarget, ScrollArea, Ui};
+use crate::ui::{ClickTarget, Page, ScrollArea, Ui};
 use chrome::{card, footer, header, menu, notices, overlay::Overlay, presentation, prompt, tabs};
 use widgets::{
     ascii,
     canvas::{Canvas, padded, split_top},
-    frame::draw_frame,
-    layout::{self, Areas, Heights},
+    frame::{draw_frame, print_on_border},
+    layout::{self, Areas, Heights, PaneAreas},
     line, picture,
 };
 
@@ -87,28 +92,53 @@ pub fn draw(frame: &mut Frame, scene: &Scene) -> FrameInfo {
     drawn
 }
 
-fn draw_main_screen(canvas: &mut Canvas, window: Rect, scene: &Scene) {
-    let heights = Heights {
-        header: header::height(scene, window.width),
-        card: card::height(scene, window),
-        notice: notices::newest_height(scene, window.width.saturating_sub(4), window.height),
+/// Divides the window, and notes on the canvas what the panes must know about that.
+fn arrange(canvas: &mut Canvas, window: Rect, scene: &Scene) -> Areas {
+    let header = header::height(scene, window.width);
+    let is_wide_and_low = layout::is_wide_and_low(window) && !scene.ui.is_presenting();
+    canvas.drawn.has_tabs = !layout::shows_all_panes(window) && !is_wide_and_low;
+    canvas.has_columns = is_wide_and_low && (!is_body_covered(scene.ui) || is_page_a_picture(scene));
+    if canvas.has_columns {
+        let card = card::height_in_column(scene, layout::side_width(window));
+        return Areas::columns(window, Heights { header, card, notice: 0 }, card::has_caption(scene));
+    }
+
+    let is_picture = picture::enlarged_pane(scene, window).is_some() && layout::shows_all_panes(window);
+    let card = card::height(scene, window);
+    let divide = |notice| {
+        let heights = Heights { header, card, notice };
+        if is_picture { Areas::for_picture(window, heights) } else { Areas::new(window, heights) }
     };
+    let areas = divide(if is_picture {
+        notices::height_below_picture(scene, window.width.saturating_sub(2))
+    } else {
+        notices::newest_height(scene, window.width.saturating_sub(4), window.height)
+    });
+    let long_notice = if card > 1 { LONG_NOTICE_BELOW_CAPTION } else { LONG_NOTICE };
+    canvas.borrowed_rows = areas.body.height.saturating_sub(divide(long_notice).body.height);
+    areas
+}
+
+fn draw_main_screen(canvas: &mut Canvas, window: Rect, scene: &Scene) {
+    let areas = arrange(canvas, window, scene);
     let enlarged_pane = picture::enlarged_pane(scene, window);
-    let is_picture = enlarged_pane.is_some() && layout::shows_all_panes(window);
-    let divide = |heights| if is_picture { Areas::for_picture(window, heights) } else { Areas::new(window, heights) };
-    let notice =
-        if is_picture { notices::height_below_picture(scene, window.width.saturating_sub(2)) } else { heights.notice };
-    let areas = divide(Heights { notice, ..heights });
-    let long_notice = if heights.card > 1 { LONG_NOTICE_BELOW_CAPTION } else { LONG_NOTICE };
-    canvas.borrowed_rows =
-        areas.body.height.saturating_sub(divide(Heights { notice: long_notice, ..heights }).body.height);
     let shows_all_panes = layout::shows_all_panes(window) && enlarged_pane.is_none();
+    let shares_side = canvas.has_columns && areas.card == areas.side;
+    let is_list_focused = panes::is_list_focused(scene);
 
     header::draw(canvas, areas.header, scene);
     tabs::draw_tabs(canvas, areas.tabs, scene);
-    card::draw(canvas, areas.card, scene);
-    let overlay = if shows_all_panes && !is_body_covered(scene.ui) {
-        let pane_areas = panes::draw_all(canvas, areas.body, scene);
+    if !(shares_side && is_list_focused) {
+        card::draw(canvas, areas.card, scene);
+    }
+    let overlay = if canvas.has_columns || shows_all_panes && !is_body_covered(scene.ui) {
+        let pane_areas =
+            if canvas.has_columns { PaneAreas::columns(&areas) } else { panes::arrange(areas.body, window, scene) };
+        if shares_side && !is_list_focused {
+            draw_picture(canvas, areas.body, scene);
+        } else {
+            panes::draw_all(canvas, &pane_areas, scene);
+        }
         Overlay::beside_pane(scene, &pane_areas, areas.console)
     } else {
         let room = areas.body.union(areas.console);
@@ -124,7 +154,8 @@ fn draw_main_screen(canvas: &mut Canvas, window: Rect, scene: &Scene) {
     footer::draw(canvas, areas.footer, scene);
 
     // The console comes last, because its completion menu covers the panes.
-    let console = if shows_all_panes { draw_console_frame(canvas, areas.console, scene) } else { areas.console };
+    let is_framed = shows_all_panes || canvas.has_columns && areas.console.height >= layout::FRAMED_CONSOLE_HEIGHT;
+    let console = if is_framed { draw_console_frame(canvas, areas.console, scene) } else { areas.console };
     let (notices, prompt) = split_top(console, console.height.saturating_sub(1));
     // The cursor of a covered prompt would show through the overlay.
     if overlay.as_ref().is_none_or(|overlay| !overlay.covers(prompt)) {
@@ -133,6 +164,27 @@ fn draw_main_screen(canvas: &mut Canvas, window: Rect, scene: &Scene) {
     if let Some(overlay) = overlay {
         overlay.draw(canvas, scene);
     }
+}
+
+/// Draws what the caption in the left column is about, and says so if a few more rows would show all of it.
+fn draw_picture(canvas: &mut Canvas, area: Rect, scene: &Scene) {
+    match scene.ui.top_page() {
+        Some(page) => pages::draw(canvas, area, scene, page),
+        None => panes::draw_spotlight(canvas, area, scene),
+    }
+    let needed = canvas.frame.area().height.saturating_add(canvas.missing_rows);
+    if canvas.missing_rows > 0 && needed < layout::MIN_SIZE_FOR_ALL_PANES.height {
+        let warning = format!("The picture needs {needed} rows. Make the window taller.");
+        let rule = Span::styled("─".repeat(area.width.into()), scene.theme.frame);
+        canvas.print(padded(area), area.x + 1, area.bottom() - 1, &[rule]);
+        print_on_border(canvas, area, area.x + 1, area.bottom() - 1, vec![Span::styled(warning, scene.theme.active)]);
+    }
+}
+
+/// Returns whether the open page shows a guess or the result of a command, and a caption may be about it.
+fn is_page_a_picture(scene: &Scene) -> bool {
+    matches!(scene.ui.top_page(), Some(Page::Query(_) | Page::Copies { .. } | Page::RoutingTable(_)))
+        && card::has_caption(scene)
 }
 
 /// Says how many rows a caption's picture needs, if the window has too few. Returns the rest of the area.
@@ -154,7 +206,7 @@ fn draw_console_frame(canvas: &mut Canvas, area: Rect, scene: &Scene) -> Rect {
     }
     let inside = draw_frame(canvas, area, scene, scene.ui.focus().is_at_prompt().into(), title);
     canvas.add_click_target(area, ClickTarget::Prompt);
-    if !header::has_page_keys(area.width) {
+    if !header::has_page_keys(canvas.frame.area().width) {
         tabs::draw_page_keys(canvas, padded(area), scene);
     }
     inside

@@ -187,6 +187,7 @@ impl DisplayState {
         self.apply(ui, set_position);
         screen.draw(|frame| self.drawn = self.with_scene(ui, |scene| view::draw(frame, scene)))?;
         self.apply(ui, AppAction::ClampScroll { max_scroll: self.drawn.max_scroll });
+        self.apply(ui, AppAction::ReportLayout { has_tabs: self.drawn.has_tabs });
         self.apply(ui, AppAction::ClampAreaScroll(self.drawn.scroll_limits));
         Ok(())
     }

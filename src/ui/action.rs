@@ -117,6 +117,8 @@ pub enum AppAction {
     ClampScroll { max_scroll: u16 },
     /// Limit how far the wheel has scrolled each area of the last frame.
     ClampAreaScroll(ScrollOffsets),
+    /// Report whether the last frame showed one pane at a time.
+    ReportLayout { has_tabs: bool },
     /// Report that a clipboard program has accepted the text that was copied last.
     ConfirmCopy,
     /// Discard the command line.

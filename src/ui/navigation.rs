@@ -40,8 +40,19 @@ impl Focus {
     }
 }
 
+/// Who decides which pane is shown.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
+enum Tabs {
+    /// The window shows all panes.
+    #[default]
+    None,
+    Automatic,
+    Chosen,
+}
+
 #[derive(Clone, Debug, Default)]
 pub(super) struct Navigation {
+    tabs: Tabs,
     pub(super) focus: Focus,
     /// The most recently focused pane.
     pub(super) pane: Pane,
@@ -82,6 +93,11 @@ pub(super) struct Navigation {
 impl Navigation {
     /// Focuses a pane and closes all pages. Switching panes also clears the filter and ends the zoom.
     pub(super) fn focus_pane(&mut self, pane: Pane) {
+        let is_tab = !pane.is_full_screen();
+        let is_return = self.pane.is_full_screen() && pane == self.previous_pane;
+        if self.tabs == Tabs::Automatic && is_tab && !is_return {
+            self.tabs = Tabs::Chosen;
+        }
         if self.pane != pane {
             self.filter.clear();
             self.clicked_line = None;
@@ -95,6 +111,14 @@ impl Navigation {
         self.pane = pane;
         self.pages.clear();
         self.focus = Focus::Pane;
+    }
+
+    pub(super) fn set_tabs(&mut self, has_tabs: bool) {
+        if !has_tabs {
+            self.tabs = Tabs::None;
+        } else if self.tabs == Tabs::None {
+            self.tabs = Tabs::Automatic;
+        }
     }
 
     /// Leaves a full-screen pane for the pane or the prompt from which it was opened.
@@ -133,6 +157,9 @@ impl Navigation {
     /// Closes the pages and clears the filter that would hide a new query. The log stays, because it shows the result.
     pub(super) fn make_room_for_query(&mut self) {
         self.pages.retain(|open| open.page == Page::Notices);
+        if self.tabs == Tabs::Automatic && !self.pane.is_full_screen() && !self.is_zoomed {
+            self.pane = Pane::Queries;
+        }
         if self.pane == Pane::Queries {
             self.filter.clear();
         }

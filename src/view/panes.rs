@@ -14,9 +14,13 @@ use ratatui::layout::Rect;
 
 use super::{
     Scene,
-    widgets::{canvas::Canvas, layout::PaneAreas},
+    widgets::{
+        canvas::{Canvas, split_left},
+        frame,
+        layout::{MIN_LIST_WIDTH, MIN_SIZE_FOR_ALL_PANES, PaneAreas},
+    },
 };
-use crate::ui::{Pane, Spotlight};
+use crate::ui::{Pane, Script, Spotlight};
 
 pub(super) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene, pane: Pane) {
     match pane {
@@ -31,12 +35,38 @@ pub(super) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene, pane: Pane) {
     }
 }
 
-/// Draws the peers, the routing table and the queries in two columns. A script dims those that it is not about.
-pub(super) fn draw_all(canvas: &mut Canvas, body: Rect, scene: &Scene) -> PaneAreas {
+pub(super) fn is_list_focused(scene: &Scene) -> bool {
+    frame::has_focus(scene, Pane::Peers) || frame::has_focus(scene, Pane::Buckets)
+}
+
+/// Divides the body of a window that is tall enough to stack the lists.
+pub(super) fn arrange(body: Rect, window: Rect, scene: &Scene) -> PaneAreas {
     let table_height = buckets::preferred_height(scene, PaneAreas::left_width(body));
-    let areas = PaneAreas::new(body, peers::preferred_rows(scene), table_height);
-    let areas = previews::make_room(areas, scene, canvas.frame.area());
-    previews::draw(canvas, &areas, scene);
+    previews::make_room(PaneAreas::new(body, peers::preferred_rows(scene), table_height), scene, window)
+}
+
+/// Draws only the panes that a caption is about. If two do not fit, a running query wins.
+pub(super) fn draw_spotlight(canvas: &mut Canvas, area: Rect, scene: &Scene) {
+    let list = match scene.spotlight {
+        Some(Spotlight::Peers | Spotlight::PeersAndQueries) => Pane::Peers,
+        Some(Spotlight::Buckets | Spotlight::BucketsAndQueries) => Pane::Buckets,
+        _ => return draw(canvas, area, scene, Pane::Queries),
+    };
+    let has_queries = scene.spotlight.is_some_and(|spotlight| spotlight.includes(Pane::Queries));
+    if has_queries && area.width >= MIN_SIZE_FOR_ALL_PANES.width {
+        let (left, right) = split_left(area, MIN_LIST_WIDTH);
+        draw(canvas, left, scene, list);
+        draw(canvas, right, scene, Pane::Queries);
+    } else if has_queries && scene.ui.script().is_some_and(Script::has_query) {
+        draw(canvas, area, scene, Pane::Queries);
+    } else {
+        draw(canvas, area, scene, list);
+    }
+}
+
+/// Draws the peers, the routing table and the queries. A script dims those that it is not about.
+pub(super) fn draw_all(canvas: &mut Canvas, areas: &PaneAreas, scene: &Scene) {
+    previews::draw(canvas, areas, scene);
     let spotlight = scene.spotlight.unwrap_or(Spotlight::All);
     for (pane, area) in [(Pane::Peers, areas.peers), (Pane::Buckets, areas.buckets), (Pane::Queries, areas.queries)] {
         draw(canvas, area, scene, pane);
@@ -44,5 +74,4 @@ pub(super) fn draw_all(canvas: &mut Canvas, body: Rect, scene: &Scene) -> PaneAr
             canvas.dim(area, scene.theme);
         }
     }
-    areas
 }

@@ -35,6 +35,9 @@ const MIN_REMAINING_HEIGHT: u16 = 14;
 const MIN_REMAINING_HEIGHT_UNFRAMED: u16 = 9;
 /// The columns of the top border that the left corner and the padding of the title take.
 const TITLE_MARGIN: u16 = 3;
+/// The part of the banner that a narrow column leaves out.
+const ON_EMPTY_LINE: &str = " on an empty line";
+const MAX_BANNER_LINES: usize = 2;
 
 /// Returns the current caption as a recording stores it: after its position, as in `2 of 5  The caption`.
 ///
@@ -170,16 +173,34 @@ pub(crate) fn height(scene: &Scene, window: Rect) -> u16 {
     (needed.max(usual) + 2).min(window.height - remaining)
 }
 
+pub(crate) fn has_caption(scene: &Scene) -> bool {
+    if scene.ui.playback().is_some() { !scene.demo.caption.is_empty() } else { scene.ui.shown_script().is_some() }
+}
+
+/// Returns the lines that the card needs in the left column of a wide, low window.
+pub(crate) fn height_in_column(scene: &Scene, width: u16) -> u16 {
+    if let Some(script) = suspended_script(scene) {
+        return to_u16(wrapped_banner(scene, script, width).len());
+    }
+    let text_width = usize::from(width).saturating_sub(4);
+    Card::new(scene).map_or(0, |card| to_u16(line::wrap(&card.text, text_width, usize::MAX).len() + 2))
+}
+
 pub(crate) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene) {
     if area.is_empty() {
         return;
     }
     if let Some(script) = suspended_script(scene) {
-        return draw_suspended(canvas, area, scene, script);
+        let lines = if canvas.has_columns {
+            wrapped_banner(scene, script, area.width)
+        } else {
+            vec![banner(scene, script, ON_EMPTY_LINE)]
+        };
+        return canvas.write_lines(padded(area), lines);
     }
     let Some(card) = Card::new(scene) else { return };
     let theme = scene.theme;
-    if !layout::shows_all_panes(canvas.frame.area()) {
+    if !canvas.has_columns && !layout::shows_all_panes(canvas.frame.area()) {
         card.draw_text(canvas, area);
         return;
     }
@@ -201,18 +222,31 @@ pub(crate) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene) {
     }
 }
 
-fn draw_suspended(canvas: &mut Canvas, area: Rect, scene: &Scene, script: &Script) {
+fn wrapped_banner(scene: &Scene, script: &Script, width: u16) -> Vec<Line<'static>> {
+    let width = usize::from(width).saturating_sub(2);
+    let whole = banner(scene, script, ON_EMPTY_LINE);
+    if whole.width() <= width {
+        vec![whole]
+    } else {
+        line::wrap(&banner(scene, script, "").spans, width, MAX_BANNER_LINES)
+    }
+}
+
+/// Says how to return to a suspended script. `place` says where to press Enter.
+fn banner(scene: &Scene, script: &Script, place: &str) -> Line<'static> {
     let theme = scene.theme;
-    let keys: &[(&str, &str)] = if scene.ui.focus() != Focus::Prompt {
+    let to_tour = format!("{place} for a guided tour.");
+    let to_resume = format!("{place} to resume, or ");
+    let keys: &[(&'static str, &str)] = if scene.ui.focus() != Focus::Prompt {
         &[("Esc", " to reach the prompt.")]
     } else if script.is_offered_tour() {
-        &[("Enter", " on an empty line for a guided tour.")]
+        &[("Enter", &to_tour)]
     } else if script.deviation().is_some() {
         &[("Enter", " for your options.")]
     } else if script.is_at_end() {
         &[("Enter", " for its last caption, or type "), ("learn", " for lessons.")]
     } else {
-        &[("Enter", " on an empty line to resume, or "), ("Esc", " twice to leave.")]
+        &[("Enter", &to_resume), ("Esc", " twice to leave.")]
     };
     let status = match script.deviation() {
         Some(deviation) => format!("interrupted: you {deviation}"),
@@ -227,9 +261,9 @@ fn draw_suspended(canvas: &mut Canvas, area: Rect, scene: &Scene, script: &Scrip
     let mut line = Line::from(vec![Span::styled(headline, theme.strong), Span::styled("Press ", theme.quiet)]);
     for (key, action) in keys {
         line.push_span(Span::styled(*key, theme.strong_accent));
-        line.push_span(Span::styled(*action, theme.quiet));
+        line.push_span(Span::styled((*action).to_owned(), theme.quiet));
     }
-    canvas.render_widget(line, padded(area));
+    line
 }
 
 fn progress_bar(scene: &Scene, progress: Progress, width: u16) -> Span<'static> {
@@ -276,29 +310,41 @@ fn key_hints(scene: &Scene) -> Part {
     Part { priority: 0, spans }
 }
 
-/// Returns what the prompt of an earlier step says.
-pub(crate) fn review_hint(scene: &Scene) -> String {
+/// Returns the wordings for a suggested command, longest first.
+fn command_hints(line: &str, notes: &[&str]) -> Vec<String> {
+    let line = text::escape(line);
+    notes.iter().map(|note| format!("{line}   ({note})")).chain([line.to_string()]).collect()
+}
+
+/// Returns what the prompt of an earlier step says, longest wording first.
+pub(crate) fn review_hints(scene: &Scene) -> Vec<String> {
+    const HINT: &str = "earlier step: press Enter to go forward";
+
     match scene.ui.suggested_script_line() {
-        Some(line) => format!("{}   (earlier step: press Enter to go forward)", text::escape(line)),
-        None => "earlier step: press Enter to go forward, or type a command".to_owned(),
+        Some(line) => command_hints(line, &[HINT, "earlier step"]),
+        None => vec![format!("{HINT}, or type a command"), HINT.to_owned()],
     }
 }
 
 /// Returns what the empty prompt says while a script plays: the next command, or what Enter does.
-pub(crate) fn prompt_hint(scene: &Scene) -> Option<String> {
+pub(crate) fn prompt_hints(scene: &Scene) -> Option<Vec<String>> {
+    let with_alternative = |hint: &str, alternative: &str| vec![format!("{hint}, or {alternative}"), hint.to_owned()];
     let script = scene.ui.active_script()?;
     let hint = if script.offers_fresh_start() {
-        "press Enter to start over, or type a command"
+        return Some(with_alternative("press Enter to start over", "type a command"));
     } else if script.offered_lesson().is_some() {
         if script.is_offered_tour() { "press Enter to start the tour" } else { "press Enter to start the next lesson" }
     } else if let Some(line) = scene.ui.suggested_script_line() {
-        return Some(format!("{}   (press Enter to run it, or type your own)", text::escape(line)));
+        return Some(command_hints(
+            line,
+            &["press Enter to run it, or type your own", "press Enter to run it", "press Enter"],
+        ));
     } else if script.is_at_slide() {
         "press Enter to continue"
     } else if script.quiz().is_some() {
         "type a number and press Enter"
     } else if let Some(remaining) = script.remaining_wait(scene.now) {
-        return Some(format!("continuing in {} s", remaining.as_secs() + 1));
+        return Some(vec![format!("continuing in {} s", remaining.as_secs() + 1)]);
     } else if script.has_query() && scene.state.paused.is_some() {
         // Once a query stores its record, it finishes without another key press.
         let query = scene.ui.followed_query(scene.state).filter(|query| query.store_requests == 0);
@@ -309,12 +355,12 @@ pub(crate) fn prompt_hint(scene: &Scene) -> Option<String> {
         } else if script.wants_guess() {
             "press Enter to guess the next step"
         } else {
-            "press Enter for the next step, or type `resume` to finish the query"
+            return Some(with_alternative("press Enter for the next step", "type `resume` to finish the query"));
         }
     } else if script.has_query() {
         "waiting for the query to finish"
     } else {
         return None;
     };
-    Some(hint.to_owned())
+    Some(vec![hint.to_owned()])
 }

@@ -50,13 +50,15 @@ impl Overlay {
             Topic::Pane(Pane::Buckets) => (right, vec![panes.peers, panes.records, right, console]),
             _ => (left, vec![left, panes.requests, console]),
         };
-        let room = Rect { height: column.height + console.height, ..column };
+        let room = Rect { height: column.bottom().max(console.bottom()) - column.y, ..column };
         let mut overlay = Self::new(scene, topic, room);
         match topic {
             Topic::Pane(Pane::Peers) => {}
             Topic::Pane(Pane::Buckets) => {
                 overlay.area.y = column.bottom().saturating_sub(overlay.area.height).max(column.y);
             }
+            // In a low window, the console is in the same column, and half of it would be of no use.
+            _ if console.right() <= column.right() && overlay.covers(console) => overlay.area = room,
             // A few remaining rows of the routing table would only be clutter.
             _ => overlay.area.height = overlay.area.height.max(column.height),
         }

@@ -57,7 +57,7 @@ pub(crate) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene) {
     let mut spans = vec![Span::styled(prefix, style)];
     spans.extend(input_spans);
     spans.extend(suggestion.map(|rest| Span::styled(rest, theme.quiet)));
-    spans.extend(hint(scene, line, remaining));
+    spans.extend(hint(scene, line, remaining, canvas.has_columns));
     canvas.render_widget(Line::from(spans), area);
     canvas.frame.set_cursor_position(Position::new(cursor_x.min(area.right().saturating_sub(1)), area.y));
 }
@@ -138,9 +138,23 @@ fn visible_input(line: &str, cursor: usize, width: usize) -> VisibleInput<'_> {
 }
 
 /// Returns what the typed command expects, or what can be typed, as far as it fits.
-fn hint(scene: &Scene, line: &str, width: usize) -> Option<Span<'static>> {
+fn hint(scene: &Scene, line: &str, width: usize, is_narrow: bool) -> Option<Span<'static>> {
+    let wordings = hint_wordings(scene, line, width)?;
+    let width = width.checked_sub(2).filter(|width| *width >= 8)?;
+    let message = wordings.iter().find(|wording| !is_narrow || text::width(wording) <= width).or(wordings.last())?;
+    Some(Span::styled(format!(" {}", text::truncate(message, width)), scene.theme.quiet))
+}
+
+/// The longest wording comes first.
+fn hint_wordings(scene: &Scene, line: &str, width: usize) -> Option<Vec<String>> {
+    const FIRST_COMMANDS: [&str; 3] = [
+        "put KEY VALUE, get KEY, provide KEY, providers KEY, help",
+        "put KEY VALUE, get KEY, provide, providers, help",
+        "put KEY VALUE, get KEY, help",
+    ];
+
     let message = match (scene.ui.focus(), line.is_empty()) {
-        _ if scene.ui.review_position().steps_back > 0 => card::review_hint(scene),
+        _ if scene.ui.review_position().steps_back > 0 => return Some(card::review_hints(scene)),
         (Focus::Filter, true) if scene.ui.top_page().is_some() => "text to find".to_owned(),
         (Focus::Filter, true) => "text to filter rows by".to_owned(),
         (Focus::Filter, false) => return None,
@@ -150,7 +164,7 @@ fn hint(scene: &Scene, line: &str, width: usize) -> Option<Span<'static>> {
             None => "  no match in the history".to_owned(),
         },
         (Focus::Prompt, true) if scene.ui.active_script().is_some_and(Script::is_waiting_for_user) => {
-            card::prompt_hint(scene)?
+            return card::prompt_hints(scene);
         }
         (_, true) if scene.ui.is_guessing() && scene.ui.is_script_guess_complete() => {
             "press Enter to continue".to_owned()
@@ -159,14 +173,16 @@ fn hint(scene: &Scene, line: &str, width: usize) -> Option<Span<'static>> {
         (_, true) if scene.state.session.program.is_some() => "type ? for help".to_owned(),
         (_, true) if scene.ui.is_replay() => "type a command, e.g. jump 1m30s".to_owned(),
         (_, true) if scene.state.session.mode == Mode::Client => "type a command, e.g. closest greeting".to_owned(),
-        (_, true) => "put KEY VALUE, get KEY, provide KEY, providers KEY, help".to_owned(),
+        (_, true) => return Some(FIRST_COMMANDS.map(str::to_owned).into()),
         (_, false) if scene.ui.is_typing_quit_on_page() => "  Enter quits kadscope; Esc closes this page".to_owned(),
         (_, false) => match scene.ui.prompt().interpretation() {
             Some(meaning) => format!("  {meaning}"),
-            None => command::command_for_line(line)
-                .map(|spec| format!("  {} {} · {}", spec.name, spec.arguments, describe_command(spec)))?,
+            None => {
+                let spec = command::command_for_line(line)?;
+                let syntax = format!("  {} {}", spec.name, spec.arguments);
+                return Some(vec![format!("{syntax} · {}", describe_command(spec)), syntax]);
+            }
         },
     };
-    let width = width.checked_sub(2).filter(|width| *width >= 8)?;
-    Some(Span::styled(format!(" {}", text::truncate(&message, width)), scene.theme.quiet))
+    Some(vec![message])
 }

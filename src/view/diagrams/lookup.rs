@@ -12,7 +12,7 @@ pub(super) mod status;
 mod tree;
 
 use ratatui::{
-    layout::Rect,
+    layout::{Rect, Size},
     text::{Line, Span},
 };
 
@@ -50,6 +50,10 @@ const MAX_SENTENCE_LINES: u16 = 4;
 const MIN_SPACIOUS_HEIGHT: u16 = 15;
 /// The column titles, this node, the divider and the key.
 const LINES_WITHOUT_PEERS: u16 = 4;
+/// From this height on, the titles give way only if that makes room for all peers that matter.
+const MIN_HEIGHT_TO_KEEP_TITLES: u16 = 9;
+/// A guess needs only the titles and the key beside its choices.
+const LINES_BESIDE_CHOICES: u16 = 2;
 
 /// Draws a query's current lookup, and returns the legend. `area` reaches from one side of the frame to the other.
 pub(crate) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene, query: &Query) -> Legend {
@@ -74,8 +78,15 @@ fn is_described_by_caption(scene: &Scene, query: &Query) -> bool {
 /// Draws only the diagram, and returns its legend.
 pub(crate) fn draw_diagram(canvas: &mut Canvas, area: Rect, scene: &Scene, query: &Query) -> Legend {
     let Some(lookup) = query.lookup() else { return Legend::default() };
-    let diagram = Diagram::new(scene, query, lookup, area.as_size());
-    diagram.draw(canvas, area);
+    let essential = if canvas.has_columns { essential_height(scene, query, lookup) } else { 0 };
+    let has_titles =
+        area.height >= essential || area.height >= MIN_HEIGHT_TO_KEEP_TITLES && area.height + 1 < essential;
+    canvas.missing_rows = essential.saturating_sub(area.height + 1);
+
+    let (titles, body) = split_top(area, has_titles.into());
+    let diagram = Diagram::new(scene, query, lookup, Size::new(area.width, area.height + u16::from(!has_titles)));
+    diagram.draw_titles(canvas, titles);
+    diagram.draw_rows(canvas, body);
     diagram.legend()
 }
 
@@ -101,7 +112,8 @@ fn draw_sentences(canvas: &mut Canvas, area: Rect, scene: &Scene, query: &Query,
         let unused = if query.finished.is_some() { unused } else { 0 };
         (area.height / 4).max(unused).clamp(MIN_SENTENCE_LINES, RESERVED_SENTENCE_LINES)
     };
-    let max_lines = spare_lines(scene, query, lookup, area.height).map_or(max_lines, |spare| spare.min(max_lines));
+    let max_lines =
+        spare_lines(scene, query, lookup, area, canvas.has_columns).map_or(max_lines, |spare| spare.min(max_lines));
     let lines = sentence_lines(scene, query, lookup, padded(area).width, max_lines);
     let height = to_u16(lines.len()).max(max_lines.min(RESERVED_SENTENCE_LINES));
     let (top, rest) = split_top(area, height);
@@ -109,13 +121,31 @@ fn draw_sentences(canvas: &mut Canvas, area: Rect, scene: &Scene, query: &Query,
     rest
 }
 
-/// Returns the lines that are left beside the holders and the path of a successful query, if any are.
-fn spare_lines(scene: &Scene, query: &Query, lookup: &Lookup, height: u16) -> Option<u16> {
-    narration::brief_result(scene, query)?;
+/// Returns the lines that the sentences may take if they give way to the holders and the path.
+///
+/// Those of a successful query do if that makes enough room. In two columns, only the first sentence always stays.
+fn spare_lines(scene: &Scene, query: &Query, lookup: &Lookup, area: Rect, has_columns: bool) -> Option<u16> {
+    let spare = || area.height.saturating_sub(essential_height(scene, query, lookup));
+    match (narration::brief_result(scene, query), has_columns) {
+        (None, false) => None,
+        (Some(_), false) => Some(spare()).filter(|spare| *spare > 0),
+        (Some(_), true) => Some(spare().max(1)),
+        (None, true) => {
+            let headline = narration::sentences(scene, query, lookup).into_iter().next()?;
+            Some(spare().max(to_u16(text::wrap(&headline.content, padded(area).width.into()).len())))
+        }
+    }
+}
+
+/// Returns the lines that the diagram needs for the peers that matter, such as the holders and the path to them.
+pub(crate) fn essential_height(scene: &Scene, query: &Query, lookup: &Lookup) -> u16 {
     let rows = Rows::new(scene, query, lookup);
-    let notable_count = rows.peers.iter().filter(|row| row.importance >= Importance::Notable).count();
-    // A low diagram has no divider, which leaves a line for the folded peers.
-    height.checked_sub(to_u16(notable_count).saturating_add(LINES_WITHOUT_PEERS)).filter(|spare| *spare > 0)
+    let count = |least: Importance| to_u16(rows.peers.iter().filter(|row| row.importance >= least).count());
+    match count(Importance::Choice) {
+        // A low diagram has no divider, which leaves a line for the folded peers.
+        0 => count(Importance::Notable).saturating_add(LINES_WITHOUT_PEERS),
+        choices => choices.saturating_add(LINES_BESIDE_CHOICES),
+    }
 }
 
 /// Wraps the sentences about a lookup into one paragraph. Later sentences are left out if they do not fit whole.

@@ -4,6 +4,7 @@ mod copies;
 mod hops;
 pub(crate) mod idle;
 pub(crate) mod incoming;
+mod list_heights;
 mod lookup_map;
 mod rows;
 mod table;
@@ -16,14 +17,14 @@ use ratatui::{
     text::{Line, Span},
 };
 
-use self::{idle::LessonFigure, rows::VisibleQueries};
+use self::{idle::LessonFigure, list_heights::ListHeights, rows::VisibleQueries};
 use crate::{
     ui::{ClickTarget, LookupView, Pane},
     view::{
         Scene,
         diagrams::lookup,
         widgets::{
-            canvas::{Canvas, padded, split_left, split_top, to_u16},
+            canvas::{Canvas, padded, split_left, split_top},
             detail::Detail,
             frame::{self, Legend},
             line::{self, Part, part},
@@ -38,6 +39,8 @@ use kadscope_engine::{dht::Kind, format::pluralize, state::Query};
 
 /// From this height on, the pane starts with charts of the last minutes.
 const MIN_HEIGHT_FOR_CHARTS: u16 = 48;
+/// In a lower area, the divider below the lists is drawn only if it has a count.
+const MIN_HEIGHT_FOR_BARE_DIVIDER: u16 = 12;
 /// A key in a row is shortened to this many columns.
 const MAX_KEY_WIDTH: usize = 24;
 
@@ -47,7 +50,7 @@ pub(crate) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene, detail: Optio
     let inside = frame::draw(canvas, area, scene, Pane::Queries, title);
     let (legend, overflow) = match detail {
         Some(detail) => {
-            let visible = visible_queries(scene, None, list_height(scene, inside, None));
+            let visible = visible_queries(scene, None, list_heights::query_limit(scene, inside, None));
             let rest = if scene.state.queries.is_empty() {
                 canvas.write_above(inside, vec![Line::styled(" No queries yet.", scene.theme.quiet)])
             } else {
@@ -142,41 +145,19 @@ pub(crate) fn draw_contents(canvas: &mut Canvas, area: Rect, scene: &Scene) -> (
 
 /// Draws the queries, the incoming requests, and a divider that counts the hidden ones. Returns the area below them.
 fn draw_lists(canvas: &mut Canvas, area: Rect, scene: &Scene, followed: Option<&Query>) -> Rect {
-    let mut query_height = list_height(scene, area, followed).min(to_u16(scene.state.queries.len()));
-    let incoming_count = incoming::count(scene, area);
-    let mut incoming_height = incoming_count.min(if area.height < 20 && followed.is_some() { 2 } else { 3 });
-
-    if let Some(query) = followed
-        && scene.small_network_size().is_some()
-    {
-        let needed = lookup::least_height(query.lookup().map_or(0, |lookup| lookup.peers.len()));
-        incoming_height = incoming_height.min(area.height.saturating_sub(query_height + 1 + needed).max(1));
-    }
-
-    // The lists get the lines that a small lookup would leave blank.
-    let hidden_queries = to_u16(scene.state.queries.len()) - query_height;
-    if let Some(query) = followed
-        && !is_narrated(scene)
-        && (hidden_queries > 0 || incoming_height < incoming_count)
-    {
-        let needed = lookup::full_height(query.lookup().map_or(0, |lookup| lookup.peers.len()));
-        let spare = area.height.saturating_sub(query_height + incoming_height + 1).saturating_sub(needed);
-        let more_queries = hidden_queries.min(spare - (incoming_count - incoming_height).min(spare / 2));
-        query_height += more_queries;
-        incoming_height = incoming_count.min(incoming_height + spare - more_queries);
-    }
-
-    let visible = visible_queries(scene, followed, query_height);
+    let heights = ListHeights::new(scene, area, followed, canvas.has_columns);
+    let visible = visible_queries(scene, followed, heights.queries);
     let rest = draw_list(canvas, area, scene, &visible, followed);
-    let rest = incoming::draw(canvas, rest, scene, incoming_height);
+    let rest = incoming::draw(canvas, rest, scene, heights.incoming);
 
     let mut notes = vec![visible.format_hidden_count()];
-    if incoming_height < incoming_count {
-        notes.push(format!("{} more from peers", incoming_count - incoming_height));
+    if heights.hidden_incoming > 0 {
+        notes.push(format!("{} more from peers", heights.hidden_incoming));
     }
     notes.retain(|note| !note.is_empty() && !is_narrated(scene));
-    let is_cramped = area.height < 12 || picture::enlarged_pane(scene, canvas.frame.area()).is_some();
-    if rest.height == area.height || is_cramped && notes.is_empty() {
+    let is_cramped =
+        area.height < MIN_HEIGHT_FOR_BARE_DIVIDER || picture::enlarged_pane(scene, canvas.frame.area()).is_some();
+    if rest.height == area.height || is_cramped && notes.is_empty() || !heights.has_room_for_divider {
         return rest;
     }
 
@@ -192,22 +173,11 @@ fn shows_table(scene: &Scene) -> bool {
 
 /// Returns whether a script or a presenter is explaining the lookup, which then gets nearly all the room.
 fn is_narrated(scene: &Scene) -> bool {
-    let is_browsed = frame::has_focus(scene, Pane::Queries) || frame::filter(scene, Pane::Queries).is_some();
-    !is_browsed && scene.hides.other_queries
+    !is_browsed(scene) && scene.hides.other_queries
 }
 
-/// Returns the lines that the list of queries may take from a diagram.
-fn list_height(scene: &Scene, area: Rect, followed: Option<&Query>) -> u16 {
-    let height = if is_narrated(scene) {
-        1
-    } else if frame::has_focus(scene, Pane::Queries) || frame::filter(scene, Pane::Queries).is_some() {
-        area.height / 3
-    } else {
-        let wanted =
-            scene.state.queries.running_count() + usize::from(followed.is_some_and(|query| query.finished.is_some()));
-        (area.height / 8).max(to_u16(wanted).min(area.height / 3))
-    };
-    height.max(1)
+fn is_browsed(scene: &Scene) -> bool {
+    frame::has_focus(scene, Pane::Queries) || frame::filter(scene, Pane::Queries).is_some()
 }
 
 fn visible_queries<'a>(scene: &Scene<'a>, followed: Option<&Query>, height: u16) -> VisibleQueries<'a> {

@@ -26,6 +26,8 @@ pub struct FrameInfo {
     pub click_targets: Vec<(Rect, ClickTarget)>,
     /// Whether the frame has a spinner, and must be drawn again soon even if no event arrives.
     pub is_animated: bool,
+    /// Whether the window is so small that the panes are tabs.
+    pub has_tabs: bool,
 }
 
 impl FrameInfo {
@@ -48,13 +50,24 @@ pub(crate) struct Canvas<'a, 'b> {
     pub(crate) drawn: FrameInfo,
     /// The rows of the panes that a longer caption or result would take away.
     pub(crate) borrowed_rows: u16,
+    /// Whether the screen has the two columns of a wide, low window, where every row counts.
+    pub(crate) has_columns: bool,
+    /// The rows that the picture lacks to show all that matters.
+    pub(crate) missing_rows: u16,
     /// The meaning of each glyph that has been drawn, with the area of its pane. `?` lists them.
     pub(crate) glyphs: Vec<(Rect, LegendEntry)>,
 }
 
 impl<'a, 'b> Canvas<'a, 'b> {
     pub(crate) fn new(frame: &'a mut Frame<'b>) -> Self {
-        Self { frame, drawn: FrameInfo::default(), borrowed_rows: 0, glyphs: Vec::new() }
+        Self {
+            frame,
+            drawn: FrameInfo::default(),
+            borrowed_rows: 0,
+            has_columns: false,
+            missing_rows: 0,
+            glyphs: Vec::new(),
+        }
     }
 
     pub(crate) fn render_widget(&mut self, widget: impl Widget, area: Rect) {

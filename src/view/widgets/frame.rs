@@ -207,7 +207,8 @@ impl From<bool> for Emphasis {
 }
 
 fn is_framed(canvas: &Canvas, area: Rect) -> bool {
-    area.height >= MIN_FRAMED_HEIGHT || area.height >= 2 && layout::shows_all_panes(canvas.frame.area())
+    area.height >= MIN_FRAMED_HEIGHT
+        || area.height >= 2 && (canvas.has_columns || layout::shows_all_panes(canvas.frame.area()))
 }
 
 /// Draws a frame with a title, unless the window is too small for one, and returns the area inside.

@@ -8,6 +8,17 @@ use super::canvas::{split_left, split_top};
 
 /// The smallest window that shows all panes at once.
 pub(crate) const MIN_SIZE_FOR_ALL_PANES: Size = Size::new(80, 20);
+/// A window that is too low for that has two columns from this size on.
+const MIN_SIZE_FOR_COLUMNS: Size = Size::new(110, 12);
+/// The left of those columns holds two lists.
+const SIDE_WIDTHS: RangeInclusive<u16> = 52..=2 * MAX_LIST_WIDTH;
+pub(crate) const MIN_LIST_WIDTH: u16 = 30;
+const MAX_LIST_WIDTH: u16 = 56;
+/// The lists keep this height before the console gets a frame.
+const MIN_SIDE_HEIGHT: u16 = TABLE_OVERHEAD + 4;
+/// A frame, two lines of notices and the prompt.
+pub(crate) const FRAMED_CONSOLE_HEIGHT: u16 = 5;
+const MIN_CONSOLE_HEIGHT: u16 = 2;
 /// The smallest window that shows anything but a request to enlarge it.
 const MIN_SIZE: Size = Size::new(20, 5);
 /// The two borders of a pane, and its column titles.
@@ -36,7 +47,9 @@ pub(crate) struct Areas {
     /// The row of tabs in a window that shows one pane at a time.
     pub(crate) tabs: Rect,
     pub(crate) card: Rect,
-    /// The panes, or the page that covers them.
+    /// In two columns, the lists or the caption in their place.
+    pub(crate) side: Rect,
+    /// The panes, or the page that covers them. In two columns, this is the right one.
     pub(crate) body: Rect,
     /// The notices and the prompt. If the window shows all panes, this includes a frame.
     pub(crate) console: Rect,
@@ -61,7 +74,38 @@ pub(crate) fn shows_all_panes(window: Rect) -> bool {
     window.width >= MIN_SIZE_FOR_ALL_PANES.width && window.height >= MIN_SIZE_FOR_ALL_PANES.height
 }
 
+pub(crate) fn is_wide_and_low(window: Rect) -> bool {
+    window.width >= MIN_SIZE_FOR_COLUMNS.width
+        && window.height >= MIN_SIZE_FOR_COLUMNS.height
+        && !shows_all_panes(window)
+}
+
+/// Returns the width of the left column of a wide, low window.
+pub(crate) fn side_width(window: Rect) -> u16 {
+    (window.width.saturating_mul(7) / 16).clamp(*SIDE_WIDTHS.start(), *SIDE_WIDTHS.end())
+}
+
 impl Areas {
+    /// Gives the body the whole height on the right. No result changes a height.
+    ///
+    /// A card that is a caption takes the place of the lists, and any other card stands above them.
+    pub(crate) fn columns(window: Rect, heights: Heights, has_caption: bool) -> Self {
+        let (header, rest) = split_top(window, heights.header);
+        let (left, body) = split_left(rest, side_width(window));
+        let needed = if has_caption { heights.card.max(MIN_SIDE_HEIGHT) } else { MIN_SIDE_HEIGHT + 1 };
+        let spare = left.height.saturating_sub(needed);
+        // The frame of a caption has its keys.
+        let footer = u16::from(!has_caption || spare > MIN_CONSOLE_HEIGHT);
+        let usual_console = FRAMED_CONSOLE_HEIGHT.max(left.height / 3);
+        let console = spare.saturating_sub(footer).clamp(MIN_CONSOLE_HEIGHT + u16::from(!has_caption), usual_console);
+
+        let [top, console, footer] =
+            Layout::vertical([Constraint::Fill(1), Constraint::Length(console), Constraint::Length(footer)])
+                .areas(left);
+        let (card, side) = if has_caption { (top, top) } else { split_top(top, heights.card) };
+        Self { header, tabs: Rect::default(), card, side, body, console, footer }
+    }
+
     pub(crate) fn new(window: Rect, heights: Heights) -> Self {
         if shows_all_panes(window) { Self::large(window, heights) } else { Self::small(window, heights) }
     }
@@ -101,7 +145,7 @@ impl Areas {
             Constraint::Length(u16::from(!is_cramped)),
         ])
         .areas(window);
-        Self { header, tabs: Rect::default(), card, body, console, footer }
+        Self { header, card, body, console, footer, ..Self::default() }
     }
 
     fn small(window: Rect, heights: Heights) -> Self {
@@ -116,14 +160,14 @@ impl Areas {
         ])
         .areas(window);
         let (card, body) = split_top(rest, heights.card);
-        Self { header, tabs, card, body, console, footer }
+        Self { header, tabs, card, body, console, footer, ..Self::default() }
     }
 }
 
 impl PaneAreas {
     /// Returns the width of the left column.
     pub(crate) fn left_width(body: Rect) -> u16 {
-        (body.width.saturating_mul(77) / 200).clamp(30, 56)
+        (body.width.saturating_mul(77) / 200).clamp(MIN_LIST_WIDTH, MAX_LIST_WIDTH)
     }
 
     /// Gives the routing table the `table_height` that it needs, and the Peers pane the rest of the left column.
@@ -132,8 +176,14 @@ impl PaneAreas {
         let min_peers_height = (TABLE_OVERHEAD + peer_rows.min(MIN_VISIBLE_PEERS)).min(body.height / 2);
         let peers_height = body.height.saturating_sub(table_height).max(min_peers_height);
         let (peers, buckets) = split_top(left, peers_height);
-        let below = |column: Rect| split_top(column, column.height).1;
         Self { peers, buckets, queries, records: below(left), requests: below(queries) }
+    }
+
+    /// Puts the lists side by side in the left column of a wide, low window.
+    pub(crate) fn columns(areas: &Areas) -> Self {
+        let Areas { side, body, .. } = *areas;
+        let (peers, buckets) = split_left(side, side.width.saturating_sub(MIN_LIST_WIDTH).min(side.width / 2));
+        Self { peers, buckets, queries: body, records: below(side), requests: below(body) }
     }
 
     /// Shrinks the Peers and Queries panes to these heights, if that leaves enough room for a preview.
@@ -149,6 +199,11 @@ impl PaneAreas {
         }
         self
     }
+}
+
+/// Returns an empty area at the bottom of a column.
+fn below(column: Rect) -> Rect {
+    split_top(column, column.height).1
 }
 
 #[cfg(test)]
@@ -183,10 +238,17 @@ mod tests {
         for width in (20..200).step_by(7) {
             for height in 5..80 {
                 let window = Rect::new(0, 0, width, height);
-                let areas = Areas::new(window, heights);
+                let areas = if is_wide_and_low(window) {
+                    Areas::columns(window, heights, false)
+                } else {
+                    Areas::new(window, heights)
+                };
                 let mut all = vec![areas.header, areas.tabs, areas.card, areas.console, areas.footer];
                 if shows_all_panes(window) {
                     let panes = PaneAreas::new(areas.body, 50, 14);
+                    all.extend([panes.peers, panes.buckets, panes.queries]);
+                } else if is_wide_and_low(window) {
+                    let panes = PaneAreas::columns(&areas);
                     all.extend([panes.peers, panes.buckets, panes.queries]);
                 } else {
                     all.push(areas.body);

@@ -15,6 +15,7 @@ mod maps;
 mod mouse;
 mod narrow;
 mod networks;
+mod panel;
 mod panes;
 mod records;
 mod replays;
@@ -66,7 +67,10 @@ type NamedWorld = (&'static str, World);
 const WINDOW_SIZES: [Size; 5] = [(80, 24), (100, 30), (120, 40), (160, 48), (250, 70)];
 
 /// The screens that test the layout, each with the second size at which it has a snapshot.
-const SECOND_SIZES: [(&str, Size); 18] = [
+const SECOND_SIZES: [(&str, Size); 21] = [
+    ("tour-start", (147, 15)),
+    ("main-done", (147, 15)),
+    ("lan", (147, 15)),
     ("ids-binary", (80, 24)),
     ("ids-decimal", (80, 24)),
     ("busy", (160, 48)),
@@ -142,6 +146,7 @@ fn unusual_sizes() -> Vec<Size> {
     for height in (0..=50).step_by(5).chain([1, 2, 3, 4, 19, 24]) {
         sizes.extend([3, 26, 80, 140].map(|width| (width, height)));
     }
+    sizes.extend([(109, 12), (110, 11), (110, 12), (110, 19), (400, 13)]);
     sizes
 }
 

@@ -37,7 +37,7 @@ use crate::{
     view::{
         Scene,
         widgets::{
-            canvas::{Canvas, split_top, to_u16},
+            canvas::{Canvas, to_u16},
             columns::sorted_title,
             frame::Legend,
             names::{self, Label},
@@ -182,10 +182,8 @@ impl<'a> Diagram<'a> {
         self.entries.iter().map(|entry| Some(entry.row()?.peer?.id))
     }
 
-    pub(super) fn draw(&self, canvas: &mut Canvas, area: Rect) {
+    pub(super) fn draw_rows(&self, canvas: &mut Canvas, body: Rect) {
         let Scene { ui, theme, .. } = *self.scene;
-        let (titles, body) = split_top(area, 1);
-        self.draw_titles(canvas, titles);
         // Only the choices of a guess can overflow. They then scroll with the selection.
         let selected =
             self.line_peers().position(|peer| peer.is_some() && peer.map(Row::Peer) == ui.selected_page_row());

@@ -194,6 +194,7 @@ fn draw_detail(canvas: &mut Canvas, area: Rect, scene: &Scene, detail: Detail) -
         lines.retain(|line| !line.spans.is_empty());
     }
     if lines.len() > height {
+        canvas.missing_rows = to_u16(lines.len() - height);
         let hidden = lines.split_off(height.saturating_sub(1)).len();
         lines.push(Line::styled(format!("… {} in a taller window", pluralize(hidden, "more line")), scene.theme.quiet));
     }

@@ -52,7 +52,7 @@ fn check_captions(args: &[&str], columns: u16, rows: u16) {
 
 #[test]
 fn low_window_says_how_many_rows_the_tour_needs() {
-    let session = Terminal::start_with_size(pty_size(12, 150), KADSCOPE_BIN, &["demo"], &[]);
+    let session = Terminal::start_with_size(pty_size(12, 100), KADSCOPE_BIN, &["demo"], &[]);
     session.wait_for("The picture needs 20 rows, and this window has 12.");
     session.terminate();
 }
