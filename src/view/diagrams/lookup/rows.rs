@@ -108,7 +108,7 @@ impl<'a> Rows<'a> {
         }
 
         let mut rows = Self {
-            needs_long_label: peers.iter().any(|row| row.is_below_divider && row.rank.is_none()),
+            needs_long_label: false,
             peers,
             is_search_over,
             divider: boundary.map(|_| divider_labels(lookup.num_results, is_search_over)),
@@ -128,6 +128,7 @@ impl<'a> Rows<'a> {
         if scene.ui.top_page().is_none() {
             rows.peers.retain(|row| row.importance >= Importance::Cause || row.status.words != status::NOT_NEEDED);
         }
+        rows.needs_long_label = rows.peers.iter().any(|row| row.is_below_divider && row.rank.is_none());
         if let Some(guess) = scene.guess(query) {
             rows.add_guess(scene, guess);
         }
