@@ -529,6 +529,8 @@ mod tests {
             ("¡™£", "this terminal sends ¡™£ for Option shortcuts; type the command instead: help, peers, buckets"),
             ("π", "this terminal sends π for Option shortcuts; type the command instead: pause"),
             ("kadscope learn copies", "this is a shell command; `quit` first, then run it in your shell"),
+            ("cancel", "unknown command cancel; queries end by themselves, unless they are paused (type `resume`)"),
+            ("ABORT 3", "unknown command ABORT; queries end by themselves, unless they are paused (type `resume`)"),
             ("gte a", "unknown command gte; did you mean get?"),
             ("§x", "unknown command §x; type `help` for a list"),
         ] {

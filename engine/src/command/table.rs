@@ -527,12 +527,13 @@ const MAC_OPTION_KEYS: [(char, &str); 9] = [
 pub(crate) const NO_LISTING: &str = "a DHT cannot be listed or searched; `records` shows what this node stores";
 
 /// The commands of other key-value stores and shells, each with what to do instead.
-const HABITS: [(&[&str], &str); 6] = [
+const HABITS: [(&[&str], &str); 7] = [
     (&["whoami"], "to see this node's ID and addresses, use `id`"),
     (&["set", "write"], "to store a value, use `put KEY VALUE`"),
     (&["del", "delete", "rm"], "to remove a value from this node, use `remove KEY`"),
     (&["keys", "ls", "list", "dump", "scan"], NO_LISTING),
     (&["where", "who", "holders"], "to see which peers hold a value, use `copies KEY`"),
+    (&["cancel", "abort"], "queries end by themselves, unless they are paused (type `resume`)"),
     (&["stop", "shutdown"], "to stop a node of a demo network, use `kill NODE`; to exit, use `quit`"),
 ];
 

@@ -25,6 +25,9 @@ fn with_prefix(command: &str) -> impl Fn(String) -> String + '_ {
     move |message| format!("{command}: {message}")
 }
 
+/// Connecting and a request take several round trips, and a peer has 10 seconds for them.
+const MAX_SAFE_LATENCY: Duration = Duration::from_secs(1);
+
 impl Network {
     pub(super) async fn on_order(&mut self, order: DemoOrder) {
         match order {
@@ -426,7 +429,12 @@ impl Network {
         if one_way.is_zero() {
             return "latency is 0; messages between nodes are not delayed".to_owned();
         }
-        format!("latency is {} between nodes (one-way)", format_exact_duration(one_way))
+        let warning = if one_way > MAX_SAFE_LATENCY {
+            ". Requests may time out; to slow a lookup down, use `pause` instead"
+        } else {
+            ""
+        };
+        format!("latency is {} between nodes (one-way){warning}", format_exact_duration(one_way))
     }
 
     fn set_loss(&mut self, percent: u8) -> String {

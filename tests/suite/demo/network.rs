@@ -779,3 +779,10 @@ mod slow {
         assert_eq!(network.state.buckets.entry_count(), table_sizes(&network)[busiest]);
     }
 }
+
+#[tokio::test]
+async fn latency_above_a_second_points_to_pause() {
+    let mut network = NodeHarness::demo(3, |_| {}).await;
+    assert_eq!(network.run_ok("latency 1s").await, "latency is 1s between nodes (one-way)");
+    network.assert_succeeds("latency 3s", "Requests may time out; to slow a lookup down, use `pause`").await;
+}
