@@ -105,6 +105,9 @@ fn arrange(canvas: &mut Canvas, window: Rect, scene: &Scene) -> Areas {
 
     let is_picture = picture::enlarged_pane(scene, window).is_some() && layout::shows_all_panes(window);
     let card = card::height(scene, window);
+    if is_wide_and_low && scene.ui.pane().is_full_screen() && scene.ui.top_page().is_none() {
+        return Areas::for_full_screen_pane(window, Heights { header, card, notice: 0 });
+    }
     let divide = |notice| {
         let heights = Heights { header, card, notice };
         if is_picture { Areas::for_picture(window, heights) } else { Areas::new(window, heights) }

@@ -28,7 +28,7 @@ use crate::{
     },
 };
 use kadscope_engine::{
-    dht::MAX_K,
+    dht::{Kind, MAX_K},
     format::format_peer_count,
     state::{
         Lookup, Query, ResponseAnomaly,
@@ -141,9 +141,11 @@ fn spare_lines(scene: &Scene, query: &Query, lookup: &Lookup, area: Rect, has_co
 pub(crate) fn essential_height(scene: &Scene, query: &Query, lookup: &Lookup) -> u16 {
     let rows = Rows::new(scene, query, lookup);
     let count = |least: Importance| to_u16(rows.peers.iter().filter(|row| row.importance >= least).count());
+    let has_found_closest = query.kind == Kind::Closest && query.finished.is_some();
+    let least = if has_found_closest { Importance::Closest } else { Importance::Notable };
     match count(Importance::Choice) {
         // A low diagram has no divider, which leaves a line for the folded peers.
-        0 => count(Importance::Notable).saturating_add(LINES_WITHOUT_PEERS),
+        0 => count(least).saturating_add(LINES_WITHOUT_PEERS),
         choices => choices.saturating_add(LINES_BESIDE_CHOICES),
     }
 }

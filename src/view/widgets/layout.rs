@@ -122,6 +122,12 @@ impl Areas {
         Self { header, card, body, console, ..Self::default() }
     }
 
+    /// Gives the whole width of a wide, low window to a pane that needs no tab, because the header has its key.
+    pub(crate) fn for_full_screen_pane(window: Rect, heights: Heights) -> Self {
+        let (rest, footer) = split_top(window, window.height - 1);
+        Self { footer, ..Self::for_picture(rest, Heights { notice: 1, ..heights }) }
+    }
+
     fn large(window: Rect, heights: Heights) -> Self {
         let has_full_card = heights.card > 1;
         let is_cramped = has_full_card && window.height < MIN_HEIGHT_FOR_CARD_AND_FOOTER;
