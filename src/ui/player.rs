@@ -197,6 +197,7 @@ impl Ui {
 
     /// Returns to a suspended script, and to the node that its captions are about.
     fn resume_script(&mut self, state: &State, demo: &DemoNetwork) -> Option<Effect> {
+        self.check_tour_key(state, demo);
         let script = self.script.as_mut()?;
         let left_node = script.resume(self.now).filter(|peer| *peer != state.session.peer)?;
         let node = demo.selector_of(&left_node)?;
@@ -312,6 +313,7 @@ impl Ui {
             }
             (ScriptCommand::Stop, Some(_)) => self.close_script(),
         }
+        self.check_tour_key(state, demo);
         None
     }
 
@@ -385,6 +387,17 @@ impl Ui {
         };
         self.deviations.on_submitted(command, command_id, deviation, state);
         self.check_deviations(state);
+    }
+
+    /// The first captions of the tour point at nodes that do not have its value yet.
+    fn check_tour_key(&mut self, state: &State, demo: &DemoNetwork) {
+        if let Some(script) = self.script.as_mut().filter(|script| script.is_offered_tour())
+            && let Some(record) = script.upcoming_record()
+            && (state.records.find_value(&record.key).is_some()
+                || demo.holders(record.kind, &record.key).next().is_some())
+        {
+            script.check_deviations(&[Deviation::StoredKey], self.now);
+        }
     }
 
     fn check_deviations(&mut self, state: &State) {

@@ -26,6 +26,8 @@ pub enum Deviation {
     ChangedAttackers,
     #[strum(to_string = "changed the record")]
     ChangedRecord,
+    #[strum(to_string = "have already stored the tour's key")]
+    StoredKey,
     /// Any contact with a peer can fill a bucket or reorder it.
     #[strum(to_string = "changed a routing table")]
     ChangedTable,

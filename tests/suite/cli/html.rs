@@ -82,9 +82,23 @@ fn assert_lacks(text: &str, unexpected: &str) {
     assert!(!text.contains(unexpected), "unexpected {unexpected:?} in:\n{text}");
 }
 
+/// A lecture without figures, which its recording would lack.
+const PLAIN_LECTURE: &str = "
+# {nodes} nodes are running. Each value is stored on the {k} closest.
+put greeting hello
+# {verdict}. We now switch to a node that has no copy.
+be far:1
+# Half of the {holders} nodes with the value now stop.
+kill holders:half:greeting
+# Is it still found?
+get greeting
+expect ok
+# One copy is enough.
+";
+
 #[test]
 fn captions_appear_with_the_effect_of_their_command() {
-    let lecture = Lecture::from_manual();
+    let lecture = Lecture::new(PLAIN_LECTURE);
     let page = lecture.export_script();
     let steps = step_texts(&page);
 
@@ -275,7 +289,7 @@ fn narrow_diagram_keeps_all_names() {
         names
     };
 
-    let page = Lecture::from_manual().export_script();
+    let page = Lecture::new(PLAIN_LECTURE).export_script();
     let section = sections(&page)[find_step(&page, "✓ put greeting")];
     let narrow = between(section, "<figure class=narrow>", "</figure>");
     let wide = between(section, "<figure class=wide>", "</figure>");

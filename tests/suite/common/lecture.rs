@@ -6,7 +6,7 @@ use tempfile::TempDir;
 
 use super::process::{RunToEnd as _, kadscope};
 
-pub(crate) const SHEBANG: &str = "#!/usr/bin/env -S kadscope run --demo 60 --k 4 --seed 7\n";
+const SHEBANG: &str = "#!/usr/bin/env -S kadscope run --demo 60 --k 4 --seed 7\n";
 
 /// A temporary directory that contains the script `lecture.kad`.
 pub(crate) struct Lecture {
@@ -30,9 +30,9 @@ impl Lecture {
 
     /// Creates the example lecture of the manual.
     pub(crate) fn from_manual() -> Self {
-        let script =
-            include_str!("../../../assets/lecture.kad").strip_prefix(SHEBANG).expect("the network should be the same");
-        Self::new(script)
+        let lecture = Self::new("");
+        lecture.write("lecture.kad", include_str!("../../../assets/lecture.kad"));
+        lecture
     }
 
     pub(crate) fn run(&self, args: &[&str]) -> RunResult {

@@ -355,7 +355,12 @@ fn explain(scene: &Scene, query: &Query, lookup: &Lookup) -> String {
         };
     }
     if state.session.disjoint_paths {
-        return "The lookup follows several disjoint paths, so its next requests cannot be predicted.".to_owned();
+        let sentence = if state.paused.is_some() && lookup.steps.last == 0 {
+            "The lookup follows several disjoint paths, so its next requests cannot be predicted."
+        } else {
+            "Each of the disjoint paths queries the closest peers in its own list."
+        };
+        return sentence.to_owned();
     }
     if state.paused.is_none() {
         return explain_running(scene, query, lookup);

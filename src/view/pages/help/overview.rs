@@ -10,8 +10,8 @@ use kadscope_engine::command::{CommandSpec, Group, Needs};
 
 /// An example of each key-value command, and what it does.
 const EXAMPLES: [(&str, &str); 4] = [
-    ("put greeting hello", "store a value on the peers closest to its key"),
-    ("get greeting", "fetch the value"),
+    ("put color blue", "store a value on the peers closest to its key"),
+    ("get color", "fetch the value"),
     ("provide film", "announce that this node has the content for a key"),
     ("providers film", "find the nodes that have announced it"),
 ];

@@ -91,7 +91,7 @@ fn hint(scene: &Scene) -> String {
     } else if state.session.mode == Mode::Client {
         "Type `closest greeting` to find the peers closest to a key."
     } else {
-        "Type `put greeting hello`, then `get greeting`."
+        "Type `put color blue`, then `get color`."
     };
     match state.explain_empty_program_table() {
         Some(reason) if state.buckets.entry_count() == 0 && state.program.has_table => {

@@ -28,7 +28,7 @@ fn assert_fails_only_without_copies(page_name: &str) {
             }
         }
 
-        fs::write(dir.path().join("lecture.kad"), LECTURE.replace("holders:half", holders))
+        fs::write(dir.path().join("lecture.kad"), LECTURE.replace("closest:3", holders))
             .expect("failed to write the file");
         let words = split_shell_commands(&command.text.replace("holders:half", holders)).remove(0);
         let output = kadscope().args(&words[1..]).current_dir(&dir).run_to_end().expect("failed to start kadscope");

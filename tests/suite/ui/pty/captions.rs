@@ -30,7 +30,9 @@ fn is_caption_illustrated(screen: &str) -> bool {
 
     let is_announced = |name: &str| state.invitation == Some(Invitation::RunCommand) && NEWCOMERS.contains(&name);
     let is_shown = |name: &str| node_names(&picture).any(|shown| shown == name);
-    let has_peers = node_names(&caption).all(|name| is_shown(name) || is_announced(name));
+    // A node in a pile has no name, so `copies` says where its publisher is.
+    let is_located = |name: &str| caption.contains(&format!("({name}). That is the publisher (■), at the far left"));
+    let has_peers = node_names(&caption).all(|name| is_shown(name) || is_announced(name) || is_located(name));
     let has_symbols = SYMBOLS.chars().all(|symbol| !caption.contains(symbol) || picture.contains(symbol));
     has_symbols && has_peers
 }
@@ -65,12 +67,7 @@ mod slow {
     #[test]
     #[ignore = "plays a whole lesson: cargo test -- --ignored slow::"]
     fn honest_chain_stays_in_the_picture_while_liars_are_closer() {
-        let lesson = include_str!("../../../../assets/lessons/attack.txt");
-        let stepped = lesson.replace("#! no-steps\nget coffee", "pause\nget coffee\nstep 3\nresume");
-        let folder = crate::common::temp_dir();
-        let file = super::super::write_file(&folder, "attack.kad", &stepped);
-        // The Queries pane is about as large as a lesson's picture at 80x24.
-        let mut session = Terminal::start_with_size(pty_size(28, 120), KADSCOPE_BIN, &["demo", "--script", &file], &[]);
+        let mut session = Terminal::start_with_size(pty_size(24, 80), KADSCOPE_BIN, &["learn", "attack"], &[]);
         let deadline = Deadline::after(SESSION_TIMEOUT);
         loop {
             deadline.check(|| session.contents());
@@ -83,6 +80,8 @@ mod slow {
         // A row names its peer, its referrer and its chain. Which peer leads the chain depends on who responded first.
         let screen = session.contents();
         assert!(screen.lines().any(|line| node_names(line).skip(1).eq(["n22", "n22"])), "{screen}");
+        session.assert_shows("Each of the disjoint paths");
+        session.assert_hides("cannot be predicted");
         session.terminate();
     }
 

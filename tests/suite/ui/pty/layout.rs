@@ -111,7 +111,7 @@ fn indic_text_leaves_no_stray_letters_and_shifts_no_border() {
 
     session.type_line("clear");
     session.type_line("help");
-    session.wait_for("put greeting hello");
+    session.wait_for("put color blue");
     session.wait_for_screen("no stray letters", is_clean);
     session.terminate();
 }
@@ -126,5 +126,6 @@ fn panel_of_an_editor_shows_all_panes_and_every_holder() {
     for text in PANE_TITLES.into_iter().chain(["◆ key", "Found “blue”"]) {
         session.assert_shows(text);
     }
+    session.run("network", "4 closest: all have it");
     session.terminate();
 }

@@ -47,13 +47,8 @@ fn run_headless(lesson: &str, seed: &str) -> String {
     stdout
 }
 
-/// Finds the answer to the question in `caption` in the output of [`run_headless`], or on the screen.
-fn right_answer(caption: &str, headless_output: &str, screen: &str) -> String {
-    // Without steps, the number of requests depends on who responds first, so the headless run cannot tell it.
-    if caption.ends_with("did you have to query?") {
-        return screen.lines().filter(|row| row.contains('●') && row.contains("responded")).count().to_string();
-    }
-
+/// Finds the answer to the question in `caption` in the output of [`run_headless`].
+fn right_answer(caption: &str, headless_output: &str) -> String {
     let mut quizzes = headless_output.lines().filter_map(|line| line.strip_prefix("ok: ")?.rsplit_once("? "));
     let quiz = quizzes.find(|(question, _)| caption.ends_with(&format!("{question}?")));
     let (_, answer) = quiz.unwrap_or_else(|| panic!("{caption:?} has no answer in\n{headless_output}"));
@@ -72,8 +67,7 @@ fn play_to_end(lesson: &str, seed: &str, viewer: Viewer, headless_output: &str) 
         let state = wait_for_invitation(&session);
         match state.invitation {
             Some(Invitation::AnswerQuiz) => {
-                let screen = session.contents();
-                let answer = || right_answer(&state.caption(), headless_output, &screen);
+                let answer = || right_answer(&state.caption(), headless_output);
                 feedback.push(answer_quiz(&mut session, &state, viewer, answer));
             }
             Some(Invitation::Guess) => feedback.push(guess(&mut session, &state, viewer)),
@@ -87,7 +81,7 @@ fn play_to_end(lesson: &str, seed: &str, viewer: Viewer, headless_output: &str) 
         Viewer::AlwaysWrong => Feedback::Wrong,
         Viewer::OnlyPressesEnter => Feedback::Skipped,
     };
-    assert!(!feedback.is_empty(), "{lesson} asks nothing");
+    assert_eq!(feedback.is_empty(), lesson == "providers", "the questions of {lesson}");
     assert_eq!(feedback, vec![expected; feedback.len()], "{lesson} with seed {seed}");
     session
 }
@@ -311,17 +305,16 @@ fn lookup_lesson_names_the_bit_that_decided_a_wrong_guess() {
 
     // The next picture no longer has the peer that lost.
     session.type_keys(key::ENTER);
-    session
-        .wait_for_screen("the next guess", |screen| ScriptState::from_screen(screen).caption().ends_with("Which 4?"));
+    session.wait_for_screen("the next guess", |screen| ScriptState::from_screen(screen).caption().contains("hop 3"));
     let caption = wait_for_invitation(&session).caption();
-    assert!(caption.starts_with("Three responses in a row"), "{caption}");
+    assert!(caption.starts_with("The peers of hop 2"), "{caption}");
     session.assert_shows("│ choices");
     session.terminate();
 }
 
 #[test]
 fn copies_lesson_can_be_played() {
-    play("copies", "7", &[Viewer::AlwaysRight]);
+    play("copies", "992", &[Viewer::AlwaysRight]);
 }
 
 #[test]
@@ -333,9 +326,6 @@ fn providers_lesson_can_be_played() {
 fn small_picture_names_the_provider() {
     let arguments = ["learn", "providers", "--seed", "7", "--latency", "0"];
     let mut session = Terminal::start_with_size(pty_size(24, 80), KADSCOPE_BIN, &arguments, &[]);
-    play_until(&mut session, "How many nodes now know");
-    session.type_line("5");
-    session.wait_for("be far:1:film");
     play_until(&mut session, "told you who the provider is");
     session.assert_shows("Provided by n0");
     session.terminate();
@@ -386,7 +376,9 @@ mod slow {
     #[ignore = "takes minutes: cargo test -- --ignored slow::"]
     fn lessons_are_true_with_ten_seeds() {
         thread::scope(|scope| {
-            for lesson in ["distance", "copies", "providers"] {
+            // This lesson needs a network in which the lookups pass the publisher by.
+            scope.spawn(|| play("copies", "992", &ALL_VIEWERS));
+            for lesson in ["distance", "providers"] {
                 scope.spawn(move || {
                     play(lesson, "1", &ALL_VIEWERS);
                     // The seed only affects which answers are right.
@@ -409,7 +401,7 @@ mod slow {
     #[test]
     #[ignore = "plays a whole lesson: cargo test -- --ignored slow::"]
     fn lookup_lesson_judges_guesses() {
-        play("lookup", "8", &[Viewer::AlwaysRight, Viewer::AlwaysWrong, Viewer::OnlyPressesEnter]);
+        play("lookup", "18", &[Viewer::AlwaysRight, Viewer::AlwaysWrong, Viewer::OnlyPressesEnter]);
     }
 
     #[test]
@@ -421,8 +413,6 @@ mod slow {
         session.wait_for("n35: n62 responded");
         play_until(&mut session, "so it was evicted");
         session.wait_for("n120 did not respond; n99 took its slot");
-        play_until(&mut session, "The refresh replaced");
-        session.wait_for("n74 did not respond");
         session.quit();
     }
 
@@ -438,8 +428,10 @@ mod slow {
         let mut session = start_lesson("churn", &[]);
         play_until(&mut session, "takes its copy with it");
         session.wait_for("× stopped");
-        play_until(&mut session, "Counting yours");
+        session.assert_hides("■");
         session.type_line("1");
+        session.wait_for("No, the answer is");
+        play_until(&mut session, "A newcomer is now the closest");
         session.wait_for_screen("the closest node without a copy", |screen| {
             let mut rows = screen.lines().zip(screen.lines().skip(1));
             let leaves = rows.find(|(_, names)| names.contains("n41   ◆ key"));

@@ -17,7 +17,7 @@ const CAPTIONS: [&str; 9] = [
     FIRST_CAPTION,
     "so quickly?",
     "sorted around you",
-    "their own neighborhood",
+    "Every node has such buckets",
     "Can a different node find",
     "stop two of the nodes",
     "Can you still find the value?",
@@ -160,10 +160,10 @@ fn readme_commands_give_their_results_on_normal_screen() {
     for marker in ["n0>", "hash of “"] {
         let mut session = Terminal::start(&["demo"]);
         session.wait_for(marker);
-        session.type_keys("put greeting hello\rget greeting\r");
+        session.type_keys("put color blue\rget color\r");
         // The result of `get` may push this one out of the Command pane.
-        session.wait_for_in_any_frame("put greeting: acknowledged by 4 of 4 peers");
-        session.wait_for("get greeting: hello (found here and at ");
+        session.wait_for_in_any_frame("put color: acknowledged by 4 of 4 peers");
+        session.wait_for("get color: blue (found here and at ");
 
         session.assert_hides("PAUSED");
         session.assert_hides("╭ Tour");
@@ -230,16 +230,33 @@ mod slow {
 fn readme_commands_show_every_holder_by_name_in_a_small_window() {
     let mut session = Terminal::start_with_size(pty_size(24, 80), KADSCOPE_BIN, &["demo"], &[]);
     session.wait_for("You know only 25");
-    session.type_keys("put greeting hello\r");
+    session.type_keys("put color blue\r");
     session.wait_for("Stored on the 4 closest peers");
     session.wait_for_screen("four holders with names", |screen| screen.matches("■ n").count() == 4);
     session.assert_shows(OFFER_NOTICE);
     assert_shows_all_panes(&session);
-    session.type_keys("get greeting\r");
-    session.wait_for("hello (found");
+    session.type_keys("get color\r");
+    session.wait_for("blue (found");
     session.wait_for_screen("four holders in a tree with names", |screen| {
-        screen.matches("■ n").count() == 4 && screen.contains("hop 2") && screen.contains("Found “hello”")
+        screen.matches("■ n").count() == 4 && screen.contains("hop 2") && screen.contains("Found “blue”")
     });
     session.assert_shows(OFFER_NOTICE);
+    session.terminate();
+}
+
+#[test]
+fn tour_offers_to_start_over_only_if_its_own_key_is_stored() {
+    let mut session = start_tour("200", "43");
+    session.run("put color blue", "put color: acknowledged");
+    session.type_keys(key::ENTER);
+    session.wait_for_wrapped(FIRST_CAPTION);
+
+    session.run("put greeting hello", "put greeting: acknowledged");
+    session.type_keys(key::ENTER);
+    session.wait_for("You have already stored the tour's key");
+    session.wait_for("press Enter to start over");
+    session.type_keys(key::ENTER);
+    session.wait_for_wrapped(FIRST_CAPTION);
+    session.wait_for("□ closest");
     session.terminate();
 }

@@ -17,12 +17,12 @@ fn first_screen_of_help_has_commands_and_keys() {
     let demo = demo_network(40).after(Action::Help);
     let screen = demo.screen(120, 36);
     for text in
-        ["put greeting hello", "providers film", "partition heal", "F3 Routing table", "F6 Network", "Alt-P", "Space"]
+        ["put color blue", "providers film", "partition heal", "F3 Routing table", "F6 Network", "Alt-P", "Space"]
     {
         assert_shows(&screen, text);
     }
     let small = demo.screen(80, 24);
-    assert_shows(small.lines().nth(3).unwrap_or_default(), "put greeting hello");
+    assert_shows(small.lines().nth(3).unwrap_or_default(), "put color blue");
     assert_shows(&small, "providers film");
 
     assert_hides(&panes::lan(1..=3).after(Action::Help).screen(120, 36), "partition");
