@@ -28,9 +28,6 @@ const FREE_TEXT: &str = "something else";
 /// The golden file, which has at least one line for every event.
 const GOLDEN_PATH: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/testdata/every-event.jsonl");
 
-/// The interval between the timestamps of consecutive events in the golden file.
-const GOLDEN_INTERVAL_MICROS: u64 = 250_131;
-
 fn read_str(line: &str) -> Result<DecodedLine, DecodeError> {
     decode_line(line.as_bytes())
 }
@@ -40,8 +37,8 @@ fn encode_all_events() -> String {
     let mut encoder = Encoder::default();
     let mut written = String::new();
     let mut previous = None;
-    for (index, (event, derived)) in (0..).zip(samples::sample_events()) {
-        let at = Timestamp(index * GOLDEN_INTERVAL_MICROS);
+    let at = Timestamp::default();
+    for (event, derived) in samples::sample_events() {
         written.push_str(std::str::from_utf8(encoder.encode(at, &event, &derived)).expect("valid UTF-8"));
         if let Some(result) = samples::result_after(&event, &derived, previous.as_ref()) {
             written.push_str(std::str::from_utf8(encoder.encode_result(at, &result)).expect("valid UTF-8"));
@@ -58,30 +55,50 @@ fn encode_all_events() -> String {
     written
 }
 
-/// Other programs depend on these lines, so existing ones must never change. To regenerate the file, run
-/// `KADSCOPE_BLESS=1 cargo test --lib golden_lines`, and check that `git diff` shows only added lines.
+fn without_time(line: &str) -> &str {
+    line.split_once(',').expect("a line starts with its time").1
+}
+
+/// Returns the lines of `text` that `other` has at no time.
+fn lines_missing_from<'a>(text: &'a str, other: &str) -> Vec<&'a str> {
+    let known: BTreeSet<&str> = other.lines().map(without_time).collect();
+    text.lines().filter(|line| !known.contains(without_time(line))).collect()
+}
+
+/// The golden file. With `KADSCOPE_BLESS`, new samples are first appended to it, at the time of its last line.
+static GOLDEN: LazyLock<String> = LazyLock::new(|| {
+    let mut golden = fs::read_to_string(GOLDEN_PATH).expect("the file exists");
+    if env::var_os("KADSCOPE_BLESS").is_some() {
+        let time =
+            golden.lines().last().and_then(|line| line.split(',').next()).expect("the file has lines").to_owned();
+        for line in lines_missing_from(&encode_all_events(), &golden) {
+            golden.extend([&time, ",", without_time(line), "\n"]);
+        }
+        fs::write(GOLDEN_PATH, &golden).expect("the file is writable");
+    }
+    golden
+});
+
 #[test]
 fn events_are_written_as_golden_lines() {
     let written = encode_all_events();
-    if env::var_os("KADSCOPE_BLESS").is_some() {
-        fs::write(GOLDEN_PATH, &written).expect("the file is writable");
-    }
-
-    let golden = fs::read_to_string(GOLDEN_PATH).expect("the file exists");
-    // Comparing line by line first gives a readable failure message.
-    for (golden_line, written_line) in golden.lines().zip(written.lines()) {
-        assert_eq!(golden_line, written_line);
-    }
-    assert_eq!(golden, written);
+    let changed = lines_missing_from(&GOLDEN, &written);
+    assert!(changed.is_empty(), "other programs depend on these lines:\n{}", changed.join("\n"));
+    let new = lines_missing_from(&written, &GOLDEN);
+    assert!(new.is_empty(), "run `KADSCOPE_BLESS=1 cargo test --lib golden_lines` to add:\n{}", new.join("\n"));
 }
 
 #[test]
 fn golden_lines_are_read_as_their_events() {
-    let golden = fs::read_to_string(GOLDEN_PATH).expect("the file exists");
-    let mut decoded =
-        golden.lines().map(|line| read_str(line).expect(line)).filter(|decoded| *decoded != DecodedLine::Derived);
+    let mut decoded = Vec::new();
+    for line in GOLDEN.lines() {
+        match read_str(line).expect(line) {
+            DecodedLine::Event(_, event) => decoded.push(event),
+            other => assert_eq!(other, DecodedLine::Derived, "{line}"),
+        }
+    }
 
-    for (index, (event, _)) in (0..).zip(samples::sample_events()) {
+    for (event, _) in samples::sample_events() {
         let event = match event {
             Event::Notice { warning } if warning != Warning::Recorded(FREE_TEXT.to_owned()) => {
                 Event::Notice { warning: Warning::Recorded("…".to_owned()) }
@@ -91,9 +108,8 @@ fn golden_lines_are_read_as_their_events() {
             }
             event => event,
         };
-        assert_eq!(decoded.next(), Some(DecodedLine::Event(Timestamp(index * GOLDEN_INTERVAL_MICROS), event)));
+        assert!(decoded.contains(&event), "no line is read as {event:?}");
     }
-    assert_eq!(decoded.next(), None);
 }
 
 proptest! {

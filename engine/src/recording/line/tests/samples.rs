@@ -1,6 +1,4 @@
 //! Samples of every event, with each optional field both set and unset.
-//!
-//! The golden file derives each line's timestamp from its position, so new samples must be appended at the end.
 
 use std::{
     net::{IpAddr, Ipv4Addr, Ipv6Addr},
@@ -18,11 +16,11 @@ use crate::{
     },
     event::{
         AddressCheck, AddressReport, Announcement, Caption, CaptionSpan, CommandId, CommandReply, CopyReport,
-        CrawlCounts, CrawlEnd, CrawlPlan, CrawlSummary, CuePosition, DataWarning, DialStatus, EarlierNotice, Event,
-        GroundTruth, History, IgnoredResponse, KeyReport, LostPeer, LyingPeers, MdnsInterface, MdnsReport,
-        NetworkFaults, NodeIndex, NodeRoles, PeerCopy, PingReport, ProviderCheck, ProviderStatus, Quorum, Reachability,
-        RecordKind, RemoteBucket, RemoteEntry, RemoteTable, StartedNodes, StoreCheck, Tone, UncheckedReason,
-        UnusableReason, VisitedPeer, Warning, verdict::OutcomeCode,
+        CrawlCounts, CrawlEnd, CrawlPlan, CrawlSummary, CuePosition, DialStatus, EarlierNotice, Event, GroundTruth,
+        History, IgnoredResponse, KeyReport, LostPeer, LyingPeers, MdnsInterface, MdnsReport, NetworkFaults, NodeIndex,
+        NodeRoles, PeerCopy, PingReport, ProviderCheck, ProviderStatus, Quorum, Reachability, RecordKind, RemoteBucket,
+        RemoteEntry, RemoteTable, StartedNodes, StoreCheck, Tone, UncheckedReason, UnusableReason, VisitedPeer,
+        Warning, verdict::OutcomeCode,
     },
     format::Message,
     recording::line::{CommandResult, Derived, FinishedQuery},
@@ -32,20 +30,6 @@ const QUERY_ID: QueryId = QueryId(7);
 /// Bytes that are not valid UTF-8.
 const BINARY_DATA: [u8; 4] = [0xff, 0, 1, 0xab];
 const LOCAL_IP: IpAddr = IpAddr::V4(Ipv4Addr::new(10, 0, 0, 1));
-
-// The sample warnings appear in the golden file in eight groups. These are the indices at which the later groups start.
-const SECOND_WARNING_GROUP: usize = 18;
-const THIRD_WARNING_GROUP: usize = 28;
-const FOURTH_WARNING_GROUP: usize = 32;
-const FIFTH_WARNING_GROUP: usize = 33;
-const SIXTH_WARNING_GROUP: usize = 37;
-const SEVENTH_WARNING_GROUP: usize = 41;
-const EIGHTH_WARNING_GROUP: usize = 42;
-const NINTH_WARNING_GROUP: usize = 44;
-const TENTH_WARNING_GROUP: usize = 46;
-
-/// The outcome codes whose samples are at the end of the golden file.
-const REACHABILITY_CODES: [OutcomeCode; 2] = [OutcomeCode::NotReachable, OutcomeCode::NotChecked];
 
 const SHORT_DURATION: Duration = Duration::from_nanos(1_250_001);
 const LONG_DURATION: Duration = Duration::from_secs(48 * 60 * 60);
@@ -75,7 +59,7 @@ fn without_derived(events: impl IntoIterator<Item = Event>) -> impl Iterator<Ite
     events.into_iter().map(|event| (event, Derived::Nothing))
 }
 
-/// Returns every sample event with the data that the state derives from it, in the order of the golden file.
+/// Returns every sample event with the data that the state derives from it.
 pub(super) fn sample_events() -> Vec<(Event, Derived)> {
     let mut all = Vec::new();
     for group in [
@@ -98,19 +82,16 @@ pub(super) fn sample_events() -> Vec<(Event, Derived)> {
         all.push((Event::Caption(Caption { guess, ..Caption::plain(text) }.into()), Derived::Nothing));
     }
     all.extend(without_derived(external_program_events().into_iter().map(Event::Node)));
-    all.extend(without_derived(notices().take(THIRD_WARNING_GROUP).skip(SECOND_WARNING_GROUP)));
     all.push((Event::Clock { time: wall_clock_time() }, Derived::Nothing));
-    all.sort_by_key(|(event, _)| golden_file_section(event));
 
-    all.extend(without_derived(appended_events()));
+    all.extend(without_derived(miscellaneous_events()));
     all.push((NodeEvent::Session(SessionInfo::new(peer(1))).into(), Derived::Acknowledges));
     all.push((Event::CommandAccepted { command_id: CommandId(1) }, Derived::Nothing));
-    all.extend(without_derived(last_events()));
+    all.extend(without_derived(version_and_lan_events()));
     all
 }
 
-/// Returns the samples at the end of the golden file. Add new samples here.
-fn last_events() -> Vec<Event> {
+fn version_and_lan_events() -> Vec<Event> {
     let chosen = ChosenValue { value: b"new".to_vec(), criterion: Criterion::Version };
     let copy = PeerCopy {
         has_record: true,
@@ -124,7 +105,6 @@ fn last_events() -> Vec<Event> {
         Event::Copies { query: QUERY_ID, key: key(), copies: copies.into() },
         Event::ValuesExchanged { peer: peer(2), direction: Direction::In, count: 7 },
     ];
-    events.extend(notices().take(TENTH_WARNING_GROUP).skip(NINTH_WARNING_GROUP));
     events.push(Event::LookupWidened { query: QUERY_ID });
 
     let copy = PeerCopy { used_open_connection: true, ..PeerCopy::empty(peer(2)) };
@@ -152,30 +132,26 @@ fn last_events() -> Vec<Event> {
     let truth =
         GroundTruth { replaced, publisher_ids: vec!["0111".to_owned(), "0001".to_owned()], ..GroundTruth::default() };
     events.push(Event::Truth { query: QUERY_ID, truth });
-    events.extend(notices().skip(TENTH_WARNING_GROUP));
     events.push(Event::PeerHidden { peer: peer(2) });
     events.push(Event::NodeStarted { name: "n3".to_owned(), peer: peer(3), decimal: true });
     events
 }
 
-fn appended_events() -> Vec<Event> {
+fn miscellaneous_events() -> Vec<Event> {
     let mut events = events_with_rare_fields();
     events.push(NodeEvent::CopyExpired { key: key(), ago: LONG_DURATION }.into());
     events.push(Event::RegionStored {
         query: QUERY_ID,
         region: RegionPutSummary { bits: 5, found: 31, acknowledged: 30 },
     });
-    events.extend(notices().take(FOURTH_WARNING_GROUP).skip(THIRD_WARNING_GROUP));
     events.push(Event::Truth { query: QUERY_ID, truth: GroundTruth { unreachable: 180, ..GroundTruth::default() } });
     for (kind, query) in [(RecordKind::Value, Some(QUERY_ID)), (RecordKind::Provider, None)] {
         events.push(Event::RecordUnsent { key: key(), kind, query });
         events.push(Event::RecordSent { key: key(), kind, query });
         events.push(Event::SendCanceled { key: key(), kind });
     }
-    events.extend(notices().take(FIFTH_WARNING_GROUP).skip(FOURTH_WARNING_GROUP));
     events.extend(lecture_captions().map(|caption| Event::Caption(caption.into())));
     events.push(Event::SwarmKey { fingerprint: "45fc986bbc9388a11d939df26f730f0c".to_owned() });
-    events.extend(notices().take(SIXTH_WARNING_GROUP).skip(FIFTH_WARNING_GROUP));
     for estimate in [SizeEstimate { nodes: Some(9_850), lookups: 12 }, SizeEstimate { nodes: None, lookups: 0 }] {
         events.push(Event::SizeEstimated { query: QUERY_ID, estimate });
     }
@@ -184,13 +160,11 @@ fn appended_events() -> Vec<Event> {
     let cue = Some(CuePosition { number: 2, total: 5 });
     events.push(Event::Caption(Caption { cue, ..Caption::plain("2 of 5  The caption") }.into()));
     events.push(Event::EarlierCrawl { ago: LONG_DURATION });
-    events.extend(notices().take(SEVENTH_WARNING_GROUP).skip(SIXTH_WARNING_GROUP));
     events.push(Event::EvictionScheduled { peer: peer(2), due_in: LONG_DURATION });
     events.push(Event::History(history().into()));
     events.extend(reachability_events());
     let answer = CommandReply::ok(Message::from("connected to ") + peer(2));
     events.push(Event::CommandFinished { command_id: CommandId(1), answer });
-    events.extend(notices().take(EIGHTH_WARNING_GROUP).skip(SEVENTH_WARNING_GROUP));
     let partitions = vec![vec![NodeIndex(1), NodeIndex(2)], vec![NodeIndex(7)]];
     events.push(Event::NetworkFaults(NetworkFaults { loss_percent: 5, churn_per_minute: 60, partitions }.into()));
     events.push(Event::NetworkFaults(NetworkFaults::default().into()));
@@ -205,7 +179,6 @@ fn appended_events() -> Vec<Event> {
         Event::RecordHandedOver { key: key(), peer: peer(2) },
         Event::RecordIgnored { key: key(), from: peer(2) },
     ]);
-    events.extend(notices().take(NINTH_WARNING_GROUP).skip(EIGHTH_WARNING_GROUP));
     events
 }
 
@@ -242,14 +215,11 @@ fn reachability_events() -> Vec<Event> {
     let mut verdicts = vec![check(Reachability::Reachable, None), check(Reachability::NotReachable, None)];
     verdicts.extend(UncheckedReason::ALL.map(|why| check(Reachability::NotChecked, Some(why))));
 
-    let mut events = vec![
+    vec![
         Event::PeerAddresses { peer: peer(2), addresses },
         Event::Copies { query: QUERY_ID, key: key(), copies: Box::new(copies.with_checks(checks)) },
         Event::Reachability { addresses: verdicts },
-    ];
-    let finished = |code| Event::CommandFinished { command_id: CommandId(1), answer: CommandReply::new(code, "done") };
-    events.extend(REACHABILITY_CODES.map(finished));
-    events
+    ]
 }
 
 fn history() -> History {
@@ -348,38 +318,6 @@ fn events_with_rare_fields() -> Vec<Event> {
     events
 }
 
-/// Returns the section of the golden file that contains an event. Sorting by section keeps existing lines in place.
-fn golden_file_section(event: &Event) -> u8 {
-    match event {
-        Event::Node(NodeEvent::Disconnected { failure: Failure::NoNoise, .. }) => 1,
-        Event::Node(NodeEvent::RoutingChanged(change)) if change.cause == Some(ChangeCause::Stopped) => 1,
-        Event::CommandFinished { answer, .. } if answer.code == OutcomeCode::Invalid => 1,
-        Event::Notice { warning: Warning::DamagedEnd { .. } | Warning::PausedByWindow { .. } }
-        | Event::Clock { .. } => 2,
-        Event::Node(NodeEvent::Disconnected { failure: Failure::OpenFiles(_), .. })
-        | Event::CrawlFinished(CrawlSummary { end: CrawlEnd::OpenFiles, .. })
-        | Event::CommandFinished { answer: CommandReply { code: OutcomeCode::OpenFiles, .. }, .. } => 3,
-        Event::Truth { truth: GroundTruth { is_lost: true, .. }, .. } => 4,
-        Event::Node(NodeEvent::QueryCalled(call)) if call.ran.is_some() => 5,
-        Event::Caption(caption) if caption.guess => 6,
-        Event::NetworkStarted(_) => 7,
-        Event::Truth { truth: GroundTruth { replaced: Some(_), .. }, .. }
-        | Event::Notice {
-            warning:
-                Warning::Data(
-                    DataWarning::Replaced { .. }
-                    | DataWarning::Missing { .. }
-                    | DataWarning::NotWritten { .. }
-                    | DataWarning::Outdated { .. },
-                )
-                | Warning::NoLocks { .. }
-                | Warning::KeyReadable { .. }
-                | Warning::AddressMissing { .. },
-        } => 8,
-        _ => 0,
-    }
-}
-
 /// Returns the result of a command that failed for a known reason.
 pub(super) fn refused_result() -> CommandReply {
     CommandReply { failure: Some(Failure::Refused), ..CommandReply::failed("could not connect") }
@@ -428,10 +366,6 @@ fn external_program_events() -> Vec<NodeEvent> {
     events
 }
 
-fn notices() -> impl Iterator<Item = Event> {
-    Warning::samples().into_iter().map(|warning| Event::Notice { warning })
-}
-
 fn session_events() -> Vec<Event> {
     let mut events = vec![
         Event::Node(NodeEvent::Session(SessionInfo::new(peer(1)))),
@@ -454,7 +388,7 @@ fn session_events() -> Vec<Event> {
     events.extend([Mode::Client, Mode::Server].map(|mode| Event::Node(NodeEvent::ModeChanged { mode })));
     let three = Quorum::N(3.try_into().expect("not 0"));
     events.extend([Quorum::One, Quorum::Majority, Quorum::All, three].map(|quorum| Event::QuorumChanged { quorum }));
-    events.extend(notices().take(SECOND_WARNING_GROUP));
+    events.extend(Warning::samples().map(|warning| Event::Notice { warning }));
     events
 }
 
@@ -823,8 +757,7 @@ fn command_events() -> Vec<(Event, Derived)> {
     let finished_with_code = |code| finished(CommandReply::new(code, "done"));
     let stepped = || Event::Stepped { step: 2, queried_peers: vec![peer(2)] };
     let mut events = vec![Event::Command { command_id: CommandId(1), line: "get greeting".to_owned() }];
-    events
-        .extend(OutcomeCode::ALL.into_iter().filter(|code| !REACHABILITY_CODES.contains(code)).map(finished_with_code));
+    events.extend(OutcomeCode::ALL.map(finished_with_code));
     events.extend([finished(refused_result()), Event::Paused, Event::Resumed, stepped(), stepped()]);
     without_derived(events).collect()
 }
