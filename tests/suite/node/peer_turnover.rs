@@ -8,7 +8,7 @@ use kadscope_engine::{
 };
 use libp2p::identity::Keypair;
 
-use crate::common::{NodeHarness, identity::new_identity, is_linux};
+use crate::common::{NodeHarness, identity::new_identity, is_linux, reserve_port};
 
 /// The number of nodes per deployment. With 20 slots per bucket, the dead nodes of four deployments would fill the
 /// first bucket. Only the slow test runs that many.
@@ -55,9 +55,10 @@ fn is_removal_of_stopped_peer(event: &Event) -> bool {
 }
 
 /// Starts a node on a new port, stores a value that only this node holds, and introduces the node to `neighbor`.
-async fn start_with_value(identity: &Keypair, neighbor: &mut NodeHarness) -> NodeHarness {
+async fn start_with_value(identity: &Keypair, port: u16, neighbor: &mut NodeHarness) -> NodeHarness {
     let mut node = NodeHarness::start_isolated(|config| {
         config.identity = identity.clone();
+        config.listen = vec![format!("/ip4/127.0.0.1/tcp/{port}").parse().expect("a valid multiaddr")];
         config.policy.runs_upkeep = false;
     })
     .await;
@@ -81,7 +82,10 @@ async fn commands_reach_peer_after_its_address_changes() {
     for command in ["crawl", "get film", "ping"] {
         let identity = new_identity();
         let mut neighbor = NodeHarness::start_isolated(|_| {}).await;
-        let node = start_with_value(&identity, &mut neighbor).await;
+        let (_old_reservation, old_port) = reserve_port();
+        let node = start_with_value(&identity, old_port, &mut neighbor).await;
+        // The old port is in use now, so the system cannot choose it again.
+        let (_new_reservation, new_port) = reserve_port();
         let moved_peer = node.state.session.peer;
         let old_address = node.address();
 
@@ -96,7 +100,7 @@ async fn commands_reach_peer_after_its_address_changes() {
             )
             .await;
 
-        let node = start_with_value(&identity, &mut neighbor).await;
+        let node = start_with_value(&identity, new_port, &mut neighbor).await;
         assert_ne!(node.address(), old_address);
 
         if command == "ping" {
