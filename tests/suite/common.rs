@@ -3,6 +3,7 @@
 #![allow(dead_code, clippy::allow_attributes, reason = "each benchmark uses only some of the helpers")]
 
 pub(crate) mod assertions;
+pub(crate) mod child;
 pub(crate) mod churn;
 #[path = "../../engine/src/recording/line/tests/random.rs"]
 pub(crate) mod events;

@@ -35,9 +35,10 @@ use laptop::Laptop;
 use std::{env, path::Path};
 
 use libp2p::PeerId;
-use net::{HELPER_ENV_VAR, Lan, LineProcess};
+use net::{HELPER_ENV_VAR, Lan};
 
 use crate::common::{
+    child::Process,
     process::KADSCOPE_BIN,
     terminal::{Terminal, pty_size},
 };
@@ -97,7 +98,7 @@ fn programs_found_by_mdns_exchange_values() {
         screen.wait_for("1 by mDNS");
     }
     // The example sends one mDNS query and then waits five minutes, so it must start after both nodes are up.
-    let mut example = LineProcess::start_helper(&lan, 3, "foreign");
+    let mut example = lan.start_helper(3, "foreign");
     for screen in [&first, &second] {
         screen.wait_for("2 by mDNS");
         // Peers enter the routing table once they are identified.
@@ -128,7 +129,7 @@ fn programs_found_by_mdns_exchange_values() {
 #[test]
 fn peer_without_identify_works_from_the_address_that_it_prints() {
     let Some(lan) = create_lan(2) else { return };
-    let example = LineProcess::start_helper(&lan, 2, "foreign");
+    let example = lan.start_helper(2, "foreign");
     let line = example.wait_for("Listening in /ip4/10.99.0.2/");
     let address = line.rsplit(' ').next().expect("the line ends with the address");
 
@@ -152,7 +153,7 @@ fn example_program_and_kadscope_share_values_side_by_side() {
     let Some(lan) = create_lan(2) else { return };
     let example = Path::new(KADSCOPE_BIN).with_file_name("examples").join("kv-store");
     assert!(example.exists(), "build it first: cargo build --example kv-store");
-    let mut program = LineProcess::start(lan.command(1, &example.to_string_lossy()));
+    let mut program = Process::start(&mut lan.command(1, &example.to_string_lossy()));
     let attach_hint = program.wait_for("kadscope attach ");
     let socket = attach_hint.rsplit(' ').next().expect("the hint ends with the socket path");
 
@@ -180,7 +181,7 @@ fn example_program_and_kadscope_share_values_side_by_side() {
 fn mdns_response_in_js_format_is_understood() {
     let Some(lan) = create_lan(2) else { return };
     let mut screen = start_tui(&lan, 1, &[]);
-    let mut announcer = LineProcess::start_helper(&lan, 2, "announcer");
+    let mut announcer = lan.start_helper(2, "announcer");
     for address in ["/ip4/10.99.0.2/tcp/4001", "/ip4/127.0.0.1/tcp/4001"] {
         announcer.send_line(&format!("_p2p._udp.local. {address}/p2p/{}", PeerId::random()));
     }

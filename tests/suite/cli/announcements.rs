@@ -10,7 +10,7 @@ use std::{
 
 use crate::common::{
     assertions::assert_contains,
-    process::{run_kadscope, stderr_text},
+    process::{loopback_args, run_kadscope, stderr_text},
     scripted::{ADD_PROVIDER, ScriptedPeer, ScriptedResponse, encode_message},
 };
 
@@ -24,7 +24,7 @@ async fn provide(respond: fn(usize) -> ScriptedResponse) -> (Output, usize) {
     })
     .await;
     let address = format!("{}/p2p/{}", peer.address, peer.peer);
-    let options = ["--no-mdns", "--listen", "/ip4/127.0.0.1/tcp/0", "--peer", &address];
+    let options = loopback_args(&["--peer", &address]);
     let output = run_kadscope(&options, &["provide film"]);
     assert_eq!(output.status.code(), Some(0), "{output:?}");
     (output, count.load(Ordering::Relaxed))

@@ -23,8 +23,8 @@ use crate::common::{
     is_linux,
     pipe::read_pipe,
     process::{
-        KADSCOPE_BIN, RunToEnd as _, clean_command, collect_output, combined_output, kadscope, kadscope_command,
-        run_kadscope, wait_for_exit,
+        KADSCOPE_BIN, LOOPBACK_ARGS, RunToEnd as _, clean_command, collect_output, combined_output, kadscope,
+        kadscope_command, run_kadscope, wait_for_exit,
     },
     report_skipped,
 };
@@ -321,7 +321,7 @@ fn commands_do_not_overwrite_the_files_of_the_node() {
     let (data, key, log, peers) = (path("data"), path("key"), path("log"), path("peers.csv"));
     fs::write(&peers, "/ip4/127.0.0.1/tcp/1\n").expect("failed to write the list");
     let run_node = |args: &[&str], command: &str| {
-        let args = [&["--no-mdns", "--listen", "/ip4/127.0.0.1/tcp/0", "--log", &log], args].concat();
+        let args = [&LOOPBACK_ARGS[..], &["--log", &log], args].concat();
         combined_output(&run_kadscope(&args, &["put k v", command]))
     };
 

@@ -8,8 +8,8 @@ mod slow;
 use std::{
     collections::BTreeSet,
     fs,
-    io::{BufRead as _, BufReader, Lines, Read as _, Write as _},
-    process::{Child, Command, Output, Stdio},
+    io::{BufRead as _, Read as _, Write as _},
+    process::{Child, Output, Stdio},
     time::{Duration, SystemTime},
 };
 
@@ -20,9 +20,14 @@ use tempfile::TempDir;
 
 use crate::common::{
     assertions::{assert_contains, assert_ends_with, assert_not_contains, assert_starts_with},
-    bind_refusing_port, is_linux,
-    pipe::{Pipe, read_pipe},
-    process::{RunToEnd as _, collect_output, kadscope_command, run_kadscope, stderr_text, stdout_text, wait_for_exit},
+    bind_refusing_port,
+    child::Process,
+    is_linux,
+    pipe::read_pipe,
+    process::{
+        LOOPBACK_ARGS, RunToEnd as _, collect_output, kadscope_command, loopback_args, run_kadscope, stderr_text,
+        stdout_text, wait_for_exit,
+    },
     reserve_port,
 };
 #[cfg(unix)]
@@ -30,14 +35,6 @@ use crate::common::{
     process::{KADSCOPE_BIN, clean_command, send_signal, try_send_signal},
     wait::wait_until,
 };
-
-/// Arguments that keep a real node off the local network.
-const LOOPBACK_ARGS: [&str; 3] = ["--no-mdns", "--listen", "/ip4/127.0.0.1/tcp/0"];
-
-/// Returns [`LOOPBACK_ARGS`] followed by `args`.
-fn loopback_args<'a>(args: &[&'a str]) -> Vec<&'a str> {
-    [&LOOPBACK_ARGS, args].concat()
-}
 
 fn parse_json(line: &str) -> Value {
     serde_json::from_str(line).unwrap_or_else(|error| panic!("invalid JSON ({error}): {line}"))
@@ -85,58 +82,9 @@ impl TestDir {
     }
 }
 
-/// A kadscope process that reads commands from its standard input.
-struct InteractiveProcess {
-    child: Child,
-    stdout: Lines<BufReader<Pipe>>,
-}
-
-impl InteractiveProcess {
-    /// Starts `kadscope run ARGS -`.
-    fn start(args: &[&str]) -> Self {
-        Self::spawn(kadscope_command(args, &[]).arg("-"))
-    }
-
-    fn spawn(command: &mut Command) -> Self {
-        let mut child = command.stdin(Stdio::piped()).stdout(Stdio::piped()).spawn().expect("failed to start kadscope");
-        let stdout = read_pipe(child.stdout.take()).lines();
-        Self { child, stdout }
-    }
-
-    fn send_line(&mut self, line: impl AsRef<[u8]>) {
-        let stdin = self.child.stdin.as_mut().expect("stdin is still open");
-        stdin.write_all(&[line.as_ref(), b"\n"].concat()).expect("failed to write to stdin");
-    }
-
-    fn read_line(&mut self) -> String {
-        self.stdout.next().expect("stdout ended unexpectedly").expect("failed to read stdout")
-    }
-
-    /// Reads lines until one matches the predicate, and returns that line.
-    fn read_until(&mut self, predicate: impl Fn(&str) -> bool) -> String {
-        loop {
-            let line = self.read_line();
-            if predicate(&line) {
-                return line;
-            }
-        }
-    }
-
-    /// Reads the output of `--json` until the node is listening, and returns its address.
-    fn read_listen_address(&mut self) -> String {
-        let event = parse_json(&self.read_until(|line| parse_json(line)["event"] == "listening"));
-        event["address"].as_str().expect("`address` should be a string").to_owned()
-    }
-
-    fn close_stdin(&mut self) {
-        drop(self.child.stdin.take());
-    }
-
-    /// Ends the input, and returns the exit code.
-    fn finish(mut self) -> Option<i32> {
-        self.close_stdin();
-        wait_for_exit(&mut self.child).code()
-    }
+/// Starts `kadscope run ARGS -`.
+fn start_interactive(args: &[&str]) -> Process {
+    Process::start(kadscope_command(args, &[]).arg("-"))
 }
 
 #[test]
@@ -354,7 +302,7 @@ fn node_without_peers_waits_only_if_ready_is_given() {
 
 #[test]
 fn commands_wait_until_dialed_peer_is_identified() {
-    let mut server = InteractiveProcess::start(&loopback_args(&["--json"]));
+    let server = start_interactive(&loopback_args(&["--json"]));
     let address = server.read_listen_address();
 
     // The first command waits for a peer given with `--peer`.
@@ -374,7 +322,7 @@ fn commands_wait_until_dialed_peer_is_identified() {
 
 #[test]
 fn peer_with_other_protocol_is_reported_before_commands() {
-    let mut server = InteractiveProcess::start(&loopback_args(&["--json", "--protocol", "/other/kad/1.0.0"]));
+    let server = start_interactive(&loopback_args(&["--json", "--protocol", "/other/kad/1.0.0"]));
     let address = server.read_listen_address();
 
     let output = run_kadscope(&loopback_args(&["--json", "--peer", &address]), &["get a", "bootstrap", "provide a"]);
@@ -417,7 +365,7 @@ fn ready_waits_for_peer_that_starts_later() {
     let warning = client_stderr.next().expect("the client should print a warning").expect("failed to read stderr");
     assert_ends_with(&warning, "connection refused");
 
-    let server = InteractiveProcess::start(&["--no-mdns", "--listen", &address]);
+    let server = start_interactive(&["--no-mdns", "--listen", &address]);
 
     assert_eq!(wait_for_exit(&mut client).code(), Some(0), "the client should find the server and store the value");
     assert_eq!(server.finish(), Some(0));
@@ -458,7 +406,7 @@ fn mdns_command_reports_that_mdns_is_disabled() {
 
 #[test]
 fn commands_from_stdin_run_line_by_line() {
-    let mut process = InteractiveProcess::start(&["--demo=30"]);
+    let mut process = start_interactive(&["--demo=30"]);
     assert_starts_with(&process.read_line(), "peer 12D3KooW");
     assert_starts_with(&process.read_line(), "listening /memory/");
 
@@ -477,7 +425,7 @@ fn commands_from_stdin_run_line_by_line() {
 #[cfg(unix)]
 #[test]
 fn sigterm_stops_script_cleanly() {
-    let mut process = InteractiveProcess::start(&["--demo=30"]);
+    let mut process = start_interactive(&["--demo=30"]);
     process.send_line("put a b");
     process.read_line();
 
@@ -526,14 +474,14 @@ fn full_disk_stops_recording_but_not_script() {
     }
 
     // Another thread writes the recording, so the command is sent only after that thread has reported its failure.
-    let mut process = InteractiveProcess::start(&["--demo=30", "--json", "--record", "/dev/full"]);
+    let mut process = start_interactive(&["--demo=30", "--json", "--record", "/dev/full"]);
     assert_contains(&process.read_until(|line| line.contains("recording stopped")), WARNING);
     process.send_line("put a b");
     let result = process.read_until(|line| line.contains("command_finished"));
     assert_contains(&result, "put a: acknowledged by 20 of 20");
     assert_eq!(process.finish(), Some(0));
 
-    let mut process = InteractiveProcess::start(&["--demo=30", "--record", "/dev/full"]);
+    let mut process = start_interactive(&["--demo=30", "--record", "/dev/full"]);
     let mut stderr = read_pipe(process.child.stderr.take());
     let mut messages = String::new();
     stderr.read_line(&mut messages).expect("failed to read stderr");
@@ -548,7 +496,7 @@ fn full_disk_stops_recording_but_not_script() {
 fn deleted_recording_is_reported_and_script_continues() {
     let dir = TestDir::new();
     let recording = dir.path("session.jsonl");
-    let mut process = InteractiveProcess::start(&["--demo=30", "--json", "--record", &recording]);
+    let mut process = start_interactive(&["--demo=30", "--json", "--record", &recording]);
     process.send_line("put a b");
     process.read_until(|line| line.contains("command_finished"));
 
@@ -558,10 +506,6 @@ fn deleted_recording_is_reported_and_script_continues() {
     process.send_line("get a");
     process.read_until(|line| line.contains("get a: b"));
 
-    process.close_stdin();
-    for line in &mut process.stdout {
-        line.expect("failed to read stdout");
-    }
     assert_eq!(process.finish(), Some(0));
 }
 
@@ -636,10 +580,10 @@ fn failed_dial_in_demo_network_is_explained() {
 #[cfg(unix)]
 #[test]
 fn slow_exit_says_what_it_waits_for_and_still_warns_after_ctrl_c() {
-    let mut peer = InteractiveProcess::start(&loopback_args(&["--json"]));
+    let peer = start_interactive(&loopback_args(&["--json"]));
     let address = peer.read_listen_address();
     let mut command = kadscope_command(&loopback_args(&["--peer", &address]), &[]);
-    let mut node = InteractiveProcess::spawn(command.arg("-").stderr(Stdio::piped()));
+    let mut node = Process::start(command.arg("-").stderr(Stdio::piped()));
     node.send_line("put a b");
     node.read_until(|line| line.starts_with("ok: put a"));
 
@@ -692,7 +636,7 @@ fn signal_inherited_as_ignored_still_stops_program() {
 fn sighup_is_ignored_under_nohup() {
     let mut command = clean_command("nohup");
     command.args([KADSCOPE_BIN, "run", "--demo", "5", "-"]).stderr(Stdio::null());
-    let mut process = InteractiveProcess::spawn(&mut command);
+    let mut process = Process::start(&mut command);
     process.read_until(|line| line.starts_with("listening "));
 
     send_signal(process.child.id(), "HUP");
@@ -882,7 +826,7 @@ fn megabyte_long_word_is_rejected_quickly() {
 
 #[test]
 fn stdin_session_prints_peer_id_and_rejects_invalid_lines() {
-    let mut process = InteractiveProcess::start(&loopback_args(&["--ready", "0s"]));
+    let mut process = start_interactive(&loopback_args(&["--ready", "0s"]));
 
     let first_line = process.read_line();
     let peer = first_line.strip_prefix("peer ").expect("the first line should show the peer ID");
@@ -896,7 +840,7 @@ fn stdin_session_prints_peer_id_and_rejects_invalid_lines() {
     assert_starts_with(&process.read_line(), "not ok: get a: not found");
 
     // Splitting this line at the length limit would turn it into two commands.
-    process.send_line(format!("put a {} get a", "x".repeat(1 << 20)));
+    process.send_line(&format!("put a {} get a", "x".repeat(1 << 20)));
     assert_eq!(process.read_line(), "not ok: line 2 is longer than 1 MiB");
 
     process.send_line(b"get \xff");
@@ -983,7 +927,7 @@ fn long_list_is_printed_completely() {
 
 #[test]
 fn table_command_accepts_address_without_peer_id() {
-    let mut network = InteractiveProcess::start(&["--demo", "5", "--tcp=127.0.0.1"]);
+    let network = start_interactive(&["--demo", "5", "--tcp=127.0.0.1"]);
     let line = network.read_until(|line| line.starts_with("listening "));
     let full_address = line.trim_start_matches("listening ");
     let (address, peer_id) = full_address.split_once("/p2p/").expect("the address should end with the peer ID");

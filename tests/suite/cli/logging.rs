@@ -4,7 +4,7 @@ use std::fs;
 
 use crate::common::{
     assertions::{assert_contains, assert_not_contains},
-    process::{RunToEnd as _, combined_output, command_args, kadscope},
+    process::{LOOPBACK_ARGS, RunToEnd as _, combined_output, command_args, kadscope},
     temp_dir,
 };
 
@@ -55,7 +55,7 @@ fn log_must_not_be_a_file_that_kadscope_uses() {
     let dir = temp_dir();
     let run = |args: &[&str]| {
         let mut command = kadscope();
-        command.args(["run", "--no-mdns", "--listen", "/ip4/127.0.0.1/tcp/0", "--ready", "0", "script"]);
+        command.arg("run").args(LOOPBACK_ARGS).args(["--ready", "0", "script"]);
         command.args(args).current_dir(&dir).run_to_end().expect("failed to run kadscope")
     };
     let swarm_key = include_str!("../../keys/swarm.key");

@@ -25,16 +25,13 @@ use crate::common::{
     self, TEST_TIMEOUT,
     identity::new_identity,
     pipe::read_pipe,
-    process::{collect_output, kadscope, wait_for_exit},
+    process::{LOOPBACK_ARGS, collect_output, kadscope, wait_for_exit},
     reserve_port,
     wait::Deadline,
 };
 
 /// Metric values by series, that is, by metric name and labels.
 type Samples = BTreeMap<String, f64>;
-
-/// Options for a node that has no peers and listens only on loopback.
-const ISOLATED_NODE_ARGS: [&str; 3] = ["--no-mdns", "--listen", "/ip4/127.0.0.1/tcp/0"];
 
 /// Sends a raw HTTP request and returns the whole response.
 fn send_request(address: SocketAddr, request: &str) -> String {
@@ -277,7 +274,7 @@ fn run_and_serve_expose_metrics() {
     wait_for_exit(&mut run);
 
     let (_serve_reservation, port) = reserve_port();
-    let mut serve = spawn_with_metrics(port, &[&["serve"], &ISOLATED_NODE_ARGS[..]].concat());
+    let mut serve = spawn_with_metrics(port, &[&["serve"], &LOOPBACK_ARGS[..]].concat());
     let mut stderr = read_pipe(serve.stderr.take()).lines().map_while(Result::ok);
     let mut log = String::new();
     while !(log.contains("listening on") && log.contains("serving metrics at")) {
@@ -314,7 +311,7 @@ fn metrics_address_in_use_is_reported() {
     let occupied = TcpListener::bind("127.0.0.1:0").expect("failed to bind a port");
     let port = occupied.local_addr().expect("the socket is bound").port();
     for arguments in [&["run", "-c", "help"][..], &["serve"]] {
-        let output = collect_output(spawn_with_metrics(port, &[arguments, &ISOLATED_NODE_ARGS].concat()));
+        let output = collect_output(spawn_with_metrics(port, &[arguments, &LOOPBACK_ARGS].concat()));
         let stderr = String::from_utf8_lossy(&output.stderr);
         assert_eq!(output.status.code(), Some(2), "{stderr}");
         assert!(stderr.contains(&format!("--metrics: cannot listen on 127.0.0.1:{port}: ")), "{stderr}");

@@ -5,13 +5,14 @@
 
 use std::{
     io::BufRead as _,
-    process::{Child, Command, Output, Stdio},
+    process::{Command, Output, Stdio},
 };
 
 use crate::common::{
+    child::Process,
     is_linux,
     pipe::read_pipe,
-    process::{KADSCOPE_BIN, RunToEnd as _, clean_command, stdout_text, wait_for_exit},
+    process::{KADSCOPE_BIN, RunToEnd as _, clean_command, loopback_args, stdout_text, wait_for_exit},
     report_skipped,
     tools::has_tool,
     tools::runs,
@@ -30,48 +31,24 @@ fn kadscope_with_ulimit(ulimit: &str, arguments: &[&str]) -> Command {
 
 /// Runs `commands` in a DHT client that knows one peer.
 fn run_client(ulimit: &str, peer: &str, commands: &[&str]) -> Output {
-    kadscope_with_ulimit(ulimit, &["--no-mdns", "--mode", "client", "--listen", "/ip4/127.0.0.1/tcp/0", "--peer", peer])
+    kadscope_with_ulimit(ulimit, &loopback_args(&["--mode", "client", "--peer", peer]))
         .args(commands.iter().flat_map(|line| ["-c", line]))
         .run_to_end()
         .expect("failed to start the process")
 }
 
-/// A demo network that listens on TCP and runs in a child process. Dropping it kills the process.
-struct DemoProcess {
-    process: Child,
-    address: String,
-}
-
-impl DemoProcess {
-    fn start(node_count: &str) -> Self {
-        let arguments = ["--demo", node_count, "--tcp=127.0.0.1", "--latency", "0", "-"];
-        let mut process = kadscope_with_ulimit(NO_FILE_LIMIT, &arguments)
-            .stdin(Stdio::piped())
-            .stdout(Stdio::piped())
-            .spawn()
-            .expect("failed to start the process");
-
-        let stdout = read_pipe(process.stdout.take());
-        let address = stdout
-            .lines()
-            .map(|line| line.expect("failed to read stdout"))
-            .find_map(|line| line.strip_prefix("listening ").map(str::to_owned))
-            .expect("the server should be listening");
-        Self { process, address }
-    }
-}
-
-impl Drop for DemoProcess {
-    fn drop(&mut self) {
-        let _ = self.process.kill();
-        let _ = self.process.wait();
-    }
+/// Starts a demo network that listens on TCP. Returns its process and its address.
+fn start_demo(node_count: &str) -> (Process, String) {
+    let arguments = ["--demo", node_count, "--tcp=127.0.0.1", "--latency", "0", "-"];
+    let process = Process::start(&mut kadscope_with_ulimit(NO_FILE_LIMIT, &arguments));
+    let address = process.wait_for("listening /").replace("listening ", "");
+    (process, address)
 }
 
 /// Crawls a network that has more nodes than the crawling process may open files.
 fn assert_crawl_reaches_every_peer(node_count: &str, ulimit: &str, crawl: &str) {
-    let network = DemoProcess::start(node_count);
-    let output = run_client(ulimit, &network.address, &["bootstrap", crawl, "put greeting hello"]);
+    let (_network, address) = start_demo(node_count);
+    let output = run_client(ulimit, &address, &["bootstrap", crawl, "put greeting hello"]);
 
     let stdout = String::from_utf8(output.stdout).expect("the output should be UTF-8");
     assert!(stdout.contains(&format!("{node_count} peers found, {node_count} reached. ")), "{ulimit}: {stdout}");
@@ -87,10 +64,10 @@ fn crawl_reaches_every_peer_under_low_file_limit() {
 /// The `put` overlaps the automatic bootstrap, and together they want more connections than there are files.
 #[test]
 fn simultaneous_lookups_wait_for_free_files() {
-    let network = DemoProcess::start("50");
-    let options = ["--no-mdns", "--mode", "client", "--listen", "/ip4/127.0.0.1/tcp/0", "--alpha", "20"];
+    let (_network, address) = start_demo("50");
+    let options = loopback_args(&["--mode", "client", "--alpha", "20"]);
     let output = kadscope_with_ulimit("-n 32", &options)
-        .args(["--slow-after", "off", "--peer", &network.address, "-c", "put greeting hello"])
+        .args(["--slow-after", "off", "--peer", &address, "-c", "put greeting hello"])
         .run_to_end()
         .expect("failed to start the process");
     assert_eq!(stdout_text(&output), "ok: put greeting: acknowledged by 20 of 20 peers\n");
@@ -98,11 +75,11 @@ fn simultaneous_lookups_wait_for_free_files() {
 
 #[test]
 fn announcements_arrive_although_idle_connections_are_closed() {
-    let network = DemoProcess::start("24");
+    let (_network, address) = start_demo("24");
     let keys = ["a", "b", "c", "d"];
     let commands = [keys.map(|key| format!("provide {key}")), keys.map(|key| format!("copies --providers {key}"))];
     let commands: Vec<&str> = commands.iter().flatten().map(String::as_str).collect();
-    let stdout = stdout_text(&run_client("-n 40", &network.address, &commands));
+    let stdout = stdout_text(&run_client("-n 40", &address, &commands));
     assert_eq!(stdout.matches("20 of the 20 closest").count(), keys.len(), "{stdout}");
 }
 
@@ -117,17 +94,14 @@ fn crawl_reports_file_limit_when_no_descriptor_is_left() {
         return;
     }
 
-    let network = DemoProcess::start("5");
-    let (address, peer) = network.address.rsplit_once("/p2p/").expect("the address ends with a peer ID");
+    let (_network, address) = start_demo("5");
+    let (address, peer) = address.rsplit_once("/p2p/").expect("the address ends with a peer ID");
 
-    let mut client = kadscope_with_ulimit(
-        NO_FILE_LIMIT,
-        &["--no-mdns", "--mode", "client", "--listen", "/ip4/127.0.0.1/tcp/0", "-"],
-    )
-    .stdin(Stdio::piped())
-    .stdout(Stdio::piped())
-    .spawn()
-    .expect("failed to start the process");
+    let mut client = kadscope_with_ulimit(NO_FILE_LIMIT, &loopback_args(&["--mode", "client", "-"]))
+        .stdin(Stdio::piped())
+        .stdout(Stdio::piped())
+        .spawn()
+        .expect("failed to start the process");
     let mut lines = read_pipe(client.stdout.take()).lines().map_while(Result::ok);
     lines.find(|line| line.starts_with("listening ")).expect("the server should be listening");
 

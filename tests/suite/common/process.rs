@@ -21,6 +21,14 @@ pub(crate) const KADSCOPE_BIN: &str = env!("CARGO_BIN_EXE_kadscope");
 /// The variables that a [`clean_command`] inherits, because the system or a coverage tool needs them.
 const INHERITED_VARIABLES: [&str; 6] = ["LD_LIBRARY_PATH", "LLVM_PROFILE_FILE", "SYSTEMROOT", "TEMP", "TMP", "TMPDIR"];
 
+/// Arguments that keep a real node off the local network.
+pub(crate) const LOOPBACK_ARGS: [&str; 3] = ["--no-mdns", "--listen", "/ip4/127.0.0.1/tcp/0"];
+
+/// Returns [`LOOPBACK_ARGS`] followed by `args`.
+pub(crate) fn loopback_args<'a>(args: &[&'a str]) -> Vec<&'a str> {
+    [&LOOPBACK_ARGS, args].concat()
+}
+
 /// Returns a command that runs kadscope in the environment of [`clean_command`].
 pub(crate) fn kadscope() -> Command {
     clean_command(KADSCOPE_BIN)

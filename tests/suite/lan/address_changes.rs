@@ -1,16 +1,13 @@
 //! Tests that nodes reconnect automatically after an address or interface changes.
 
-use super::{
-    Laptop,
-    net::{Lan, LineProcess},
-};
-use crate::common::assertions::assert_contains;
+use super::{Laptop, net::Lan};
+use crate::common::{assertions::assert_contains, child::Process};
 
 /// Two nodes that found each other by mDNS.
 struct NodePair {
     lan: Lan,
-    first: LineProcess,
-    second: LineProcess,
+    first: Process,
+    second: Process,
 }
 
 impl NodePair {
@@ -19,7 +16,7 @@ impl NodePair {
         let start_node = |host| {
             let mut command = lan.kadscope_command(host);
             command.args(["run", "--json", "-"]);
-            LineProcess::start(command)
+            Process::start(&mut command)
         };
         let mut first = start_node(1);
         let second = start_node(2);
@@ -85,7 +82,7 @@ fn nodes_listen_over_ipv6() {
     let start = |host, arguments: &[&str]| {
         let mut command = lan.kadscope_command(host);
         command.args(["run", "--json"]).args(arguments);
-        LineProcess::start(command)
+        Process::start(&mut command)
     };
     let first = start(1, &["-"]);
     let line = first.wait_for(r#""address":"/ip6/fd99::1/tcp/"#);

@@ -2,12 +2,10 @@
 
 use std::collections::HashSet;
 
-use super::{
-    create_lan,
-    net::{Lan, LineProcess},
-};
+use super::{create_lan, net::Lan};
 use crate::common::{
     assertions::{assert_contains, assert_not_contains},
+    child::Process,
     process::{RunToEnd as _, combined_output},
     temp_dir,
     wait::Deadline,
@@ -22,14 +20,14 @@ fn set_members(lan: &Lan, host: usize, members: &[usize]) {
     lan.write_etc_file(host, "hosts", &lines.concat());
 }
 
-fn start_node(lan: &Lan, host: usize, args: &[&str]) -> LineProcess {
+fn start_node(lan: &Lan, host: usize, args: &[&str]) -> Process {
     let mut command = lan.kadscope_command(host);
     command.args(NODE_ARGS).args(["--json", "--ready", "0", "-"]).args(args);
-    LineProcess::start(command)
+    Process::start(&mut command)
 }
 
 /// Waits until a node has added `count` more peers to its routing table.
-fn wait_for_peers(node: &LineProcess, count: usize) {
+fn wait_for_peers(node: &Process, count: usize) {
     let mut peers = HashSet::new();
     let deadline = Deadline::start();
     while peers.len() < count {

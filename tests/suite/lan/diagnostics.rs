@@ -3,14 +3,14 @@
 
 use libp2p::PeerId;
 
-use super::net::{Lan, LineProcess};
-use crate::common::{process::RunToEnd as _, wait::Deadline};
+use super::net::Lan;
+use crate::common::{child::Process, process::RunToEnd as _, wait::Deadline};
 
 /// Starts a node that listens on port 4001 and reads commands from stdin. Returns the process and its peer ID.
-fn start_node(lan: &Lan, host: usize, arguments: &[&str]) -> (LineProcess, String) {
+fn start_node(lan: &Lan, host: usize, arguments: &[&str]) -> (Process, String) {
     let mut command = lan.kadscope_command(host);
     command.args(["run", "--listen", "/ip4/0.0.0.0/tcp/4001"]).args(arguments).arg("-");
-    let process = LineProcess::start(command);
+    let process = Process::start(&mut command);
     let peer = process.wait_for("peer ").replace("peer ", "");
     (process, peer)
 }
@@ -36,11 +36,11 @@ fn ping_of_sleeping_peer_times_out() {
 fn server_behind_router_is_warned() {
     let Some(lan) = super::create_lan(3) else { return };
     let (_remote, peer) = start_node(&lan, 2, &["--no-mdns"]);
-    let router = LineProcess::start_helper(&lan, 3, "router");
+    let router = lan.start_helper(3, "router");
     router.wait_for("forwards");
     let mut command = lan.kadscope_command(1);
     command.args(["run", "--no-mdns", "--json", "-"]);
-    let mut node = LineProcess::start(command);
+    let mut node = Process::start(&mut command);
     node.send_line(&format!("dial /ip4/10.99.0.3/tcp/4001/p2p/{peer}"));
     let line = node.wait_for(r#""code":"seen_elsewhere""#);
     assert!(line.contains("sees it at 10.99.0.3"), "{line}");
@@ -52,7 +52,7 @@ fn server_on_loopback_gets_no_router_warning() {
     let (_remote, peer) = start_node(&lan, 2, &["--no-mdns"]);
     let mut command = lan.kadscope_command(1);
     command.args(["run", "--no-mdns", "--json", "--listen", "/ip4/127.0.0.1/tcp/0", "-"]);
-    let mut node = LineProcess::start(command);
+    let mut node = Process::start(&mut command);
     node.send_line(&format!("dial /ip4/10.99.0.2/tcp/4001/p2p/{peer}"));
     let mut line = String::new();
     let deadline = Deadline::start();
@@ -79,11 +79,11 @@ fn peer_of_private_network_is_not_discovered() {
     let (_remote, peer) = start_node(&lan, 2, &["--no-mdns"]);
     let mut command = lan.kadscope_command(1);
     command.args(["run", "--json", "-"]);
-    let mut node = LineProcess::start(command);
+    let mut node = Process::start(&mut command);
     node.wait_for(r#""event":"listening""#);
 
     let private_peer = PeerId::random().to_string();
-    let mut announcer = LineProcess::start_helper(&lan, 2, "announcer");
+    let mut announcer = lan.start_helper(2, "announcer");
     announcer.send_line(&format!("_p2p-f2a1._udp.local. /ip4/10.99.0.2/tcp/4002/p2p/{private_peer}"));
     // py-libp2p announces the unspecified address like this.
     announcer.send_line(&format!("_p2p._udp.local. /ip4/0.0.0.0/tcp/4001/p2p/{peer}"));
@@ -125,6 +125,6 @@ fn provide_without_reachable_address_fails() {
 fn libp2p_mdns_from_2021_discovers_node() {
     let Some(lan) = super::create_lan(2) else { return };
     let (_node, peer) = start_node(&lan, 1, &["--ready", "0"]);
-    let legacy_peer = LineProcess::start_helper(&lan, 2, "old");
+    let legacy_peer = lan.start_helper(2, "old");
     legacy_peer.wait_for(&format!("found {peer} at /ip4/10.99.0.1/tcp/4001"));
 }

@@ -1,6 +1,6 @@
 //! A server that can be reached only through a forwarded port, which the user knows by a name.
 
-use super::{create_lan, laptop::Laptop, net::LineProcess};
+use super::{create_lan, laptop::Laptop};
 
 #[test]
 fn crawl_trusts_a_typed_name_that_has_reached_its_peer() {
@@ -11,7 +11,7 @@ fn crawl_trusts_a_typed_name_that_has_reached_its_peer() {
     server.wait_for("listening");
     let _other = Laptop::start(&lan, 4, &["--no-mdns", "--peer", "10.99.0.2:4001"]);
     server.wait_for("identified");
-    let router = LineProcess::start_helper(&lan, 3, "router");
+    let router = lan.start_helper(3, "router");
     router.wait_for("forwards");
 
     let client = ["--no-mdns", "--mode", "client"];

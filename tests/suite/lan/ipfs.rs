@@ -5,7 +5,8 @@ use std::{fs, path::Path};
 
 use libp2p::identity::Keypair;
 
-use super::net::{Lan, LineProcess};
+use super::net::Lan;
+use crate::common::child::Process;
 
 #[test]
 fn ipfs_network_is_joined_through_nested_dnsaddr() {
@@ -15,7 +16,7 @@ fn ipfs_network_is_joined_through_nested_dnsaddr() {
     let first = BootstrapPeer::start(&lan, 1, "rsa", dir.path());
     let second = BootstrapPeer::start(&lan, 2, "rsa-2", dir.path());
 
-    let mut name_server = LineProcess::start_helper(&lan, 3, "names");
+    let mut name_server = lan.start_helper(3, "names");
     for (name, peer, host) in [("a", &first.id, 1), ("b", &second.id, 2)] {
         name_server
             .send_line(&format!("_dnsaddr.bootstrap.libp2p.io dnsaddr=/dnsaddr/{name}.bootstrap.libp2p.io/p2p/{peer}"));
@@ -34,7 +35,7 @@ fn ipfs_network_is_joined_through_nested_dnsaddr() {
     for peer in [&first, &second] {
         command.args(["--bootstrap", &format!("/dnsaddr/bootstrap.libp2p.io/p2p/{}", peer.id)]);
     }
-    let mut client = LineProcess::start(command);
+    let mut client = Process::start(&mut command);
     let session = client.wait_for(r#""event":"session""#);
     assert!(session.contains(r#""mode":"client""#), "{session}");
     assert!(!session.contains(r#""mdns""#), "{session}");
@@ -55,7 +56,7 @@ fn ipfs_network_is_joined_through_nested_dnsaddr() {
 
 struct BootstrapPeer {
     id: String,
-    _process: LineProcess,
+    _process: Process,
 }
 
 impl BootstrapPeer {
@@ -69,7 +70,7 @@ impl BootstrapPeer {
         let mut command = lan.kadscope_command(host);
         command.args(["run", "--no-mdns", "--json", "--listen", &format!("/ip4/5.{host}.0.1/tcp/4001"), "--identity"]);
         command.arg(identity).arg("-");
-        let process = LineProcess::start(command);
+        let process = Process::start(&mut command);
         process.wait_for(r#""event":"listening""#);
         Self { id, _process: process }
     }

@@ -5,11 +5,11 @@ use std::fs;
 use serde_json::Value;
 use tempfile::TempDir;
 
-use super::net::{Lan, LineProcess};
-use crate::common::{identity::new_identity, temp_dir};
+use super::net::Lan;
+use crate::common::{child::Process, identity::new_identity, temp_dir};
 
 pub(super) struct Laptop {
-    process: LineProcess,
+    process: Process,
     _identity_dir: TempDir,
 }
 
@@ -24,7 +24,7 @@ impl Laptop {
             fs::write(&path, key).expect("failed to write the identity");
             command.arg("--identity").arg(path);
         }
-        Self { process: LineProcess::start(command), _identity_dir: dir }
+        Self { process: Process::start(&mut command), _identity_dir: dir }
     }
 
     /// Waits for the next event with this name, and returns it.

@@ -1,13 +1,13 @@
 //! Tests of a service that starts before its network is ready, so that addresses, name servers and hosts appear later.
 
-use super::net::{Lan, LineProcess};
-use crate::common::process::KADSCOPE_BIN;
+use super::net::Lan;
+use crate::common::{child::Process, process::KADSCOPE_BIN};
 
 /// Starts kadscope on a host, with stderr redirected to stdout.
-fn start_kadscope(lan: &Lan, host: usize, arguments: &[&str]) -> LineProcess {
+fn start_kadscope(lan: &Lan, host: usize, arguments: &[&str]) -> Process {
     let mut command = lan.command(host, "sh");
     command.args(["-c", r#"exec "$0" "$@" 2>&1"#, KADSCOPE_BIN]).args(arguments);
-    LineProcess::start(command)
+    Process::start(&mut command)
 }
 
 #[test]
@@ -73,7 +73,7 @@ fn bootstrap_peer_is_dialed_once_its_name_resolves() {
     let client = start_kadscope(&lan, 1, &[&["run", "--json", "--no-mdns"], &peers[..], &["-"]].concat());
     client.wait_for_all(&["bootstrap peer /dns4/friend/tcp/4001: ", "bootstrap peer /dnsaddr/boot.test: "]);
 
-    let mut name_server = LineProcess::start_helper(&lan, 2, "names");
+    let mut name_server = lan.start_helper(2, "names");
     name_server.send_line("");
     name_server.wait_for("serves");
     client.wait_for("/dnsaddr/boot.test: the DNS server returned no TXT record with addresses for _dnsaddr.boot.test");

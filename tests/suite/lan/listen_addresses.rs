@@ -1,8 +1,9 @@
 //! Tests of the advice for a `--listen` address that cannot work.
 
-use super::{create_lan, net::LineProcess, start_tui};
+use super::{create_lan, start_tui};
 use crate::common::{
     assertions::assert_contains,
+    child::Process,
     process::{KADSCOPE_BIN, RunToEnd as _, stderr_text},
 };
 
@@ -31,7 +32,7 @@ fn every_mode_advises_on_an_address_that_the_machine_lacks() {
     let mut serve = lan.command(1, "sh");
     serve.args(["-c", r#"exec "$0" serve "$@" 2>&1"#, KADSCOPE_BIN]).args(listen);
 
-    for advice in [explorer, stderr_text(&run), LineProcess::start(serve).wait_for("10.99.0.7")] {
+    for advice in [explorer, stderr_text(&run), Process::start(&mut serve).wait_for("10.99.0.7")] {
         let advice = advice.replace('\n', "");
         assert_contains(&advice, "/ip4/0.0.0.0/tcp/4001");
         assert_contains(&advice, "--external");

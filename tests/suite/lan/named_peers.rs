@@ -5,13 +5,10 @@ use std::{
     process::Output,
 };
 
-use super::{
-    create_lan,
-    laptop::Laptop,
-    net::{Lan, LineProcess},
-};
+use super::{create_lan, laptop::Laptop, net::Lan};
 use crate::common::{
     assertions::{assert_contains, assert_not_contains},
+    child::Process,
     process::{RunToEnd as _, stderr_text, stdout_text},
     temp_dir,
 };
@@ -27,10 +24,10 @@ fn lan_with_neighbor() -> Option<(Lan, Laptop)> {
     Some((lan, neighbor))
 }
 
-fn start_server(lan: &Lan, options: &[&str]) -> LineProcess {
+fn start_server(lan: &Lan, options: &[&str]) -> Process {
     let mut command = lan.kadscope_command(3);
     command.args(["run", "--no-mdns", "--listen", SERVER, "-"]).args(options);
-    let server = LineProcess::start(command);
+    let server = Process::start(&mut command);
     server.wait_for("listening ");
     server
 }
@@ -47,7 +44,7 @@ fn ready_waits_for_a_named_peer_that_starts_after_the_neighbor_is_met() {
     let Some((lan, _neighbor)) = lan_with_neighbor() else { return };
     let mut command = lan.kadscope_command(1);
     command.args(["run", "--json", "--peer", SERVER, "--ready", "1h", "-c", "put a 1"]);
-    let script = LineProcess::start(command);
+    let script = Process::start(&mut command);
     assert_contains(&script.wait_for(r#""event":"query_finished""#), r#""kind":"bootstrap""#);
 
     let _server = start_server(&lan, &[]);
@@ -95,7 +92,7 @@ fn one_named_peer_is_enough() {
 #[test]
 fn named_peer_needs_no_identify() {
     let Some((lan, _neighbor)) = lan_with_neighbor() else { return };
-    let example = LineProcess::start_helper(&lan, 3, "foreign");
+    let example = lan.start_helper(3, "foreign");
     let listening = example.wait_for("Listening in /ip4/10.99.0.3");
     let address = listening.rsplit(' ').next().expect("the line ends in the address");
 

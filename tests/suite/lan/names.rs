@@ -2,12 +2,10 @@
 
 use serde_json::Value;
 
-use super::{
-    laptop::Laptop,
-    net::{Lan, LineProcess},
-};
+use super::{laptop::Laptop, net::Lan};
 use crate::common::{
     assertions::{assert_contains, assert_not_contains},
+    child::Process,
     fixed_peer_id,
     process::{RunToEnd as _, combined_output},
 };
@@ -31,10 +29,10 @@ fn dnsaddr_is_dialed_over_websocket() {
     let mut command = lan.kadscope_command(1);
     command.args(["run", "--no-mdns", "--json", "--certificate", CHAIN, "--certificate", PRIVATE_KEY]);
     command.args(["--listen", "/ip4/127.0.0.1/tcp/4002/ws", "--listen", "/ip4/127.0.0.1/tcp/4003/wss", "-"]);
-    let server = LineProcess::start(command);
+    let server = Process::start(&mut command);
     server.wait_for_all(&["/tcp/4002/ws", "/tcp/4003/wss"]);
 
-    let mut name_server = LineProcess::start_helper(&lan, 2, "names");
+    let mut name_server = lan.start_helper(2, "names");
     for (name, address) in [
         ("plain", "/ip4/127.0.0.1/tcp/4002/ws"),
         ("nested", "/dnsaddr/secure.example"),
@@ -60,18 +58,18 @@ fn dnsaddr_is_dialed_over_websocket() {
 }
 
 /// Starts a node on the first host that listens on loopback port 4001.
-fn start_server(lan: &Lan, options: &[&str]) -> LineProcess {
+fn start_server(lan: &Lan, options: &[&str]) -> Process {
     let mut command = lan.kadscope_command(1);
     command.args(["run", "--no-mdns", "--json", "--listen", "/ip4/127.0.0.1/tcp/4001", "-"]).args(options);
-    let server = LineProcess::start(command);
+    let server = Process::start(&mut command);
     server.wait_for("/tcp/4001");
     server
 }
 
 /// Starts a name server for the first host. Each record is a name and its data, separated by a space.
-fn start_name_server(lan: &Lan, records: &[String]) -> LineProcess {
+fn start_name_server(lan: &Lan, records: &[String]) -> Process {
     lan.set_name_server(1, "10.99.0.2");
-    let mut name_server = LineProcess::start_helper(lan, 2, "names");
+    let mut name_server = lan.start_helper(2, "names");
     for record in records {
         name_server.send_line(record);
     }
@@ -124,10 +122,10 @@ fn quic_records_do_not_crowd_out_tcp_in_private_network() {
 }
 
 /// Starts a node on the second host. Returns it, and the part of its address that follows the host.
-fn start_remote_server(lan: &Lan, ip: &str) -> (LineProcess, String) {
+fn start_remote_server(lan: &Lan, ip: &str) -> (Process, String) {
     let mut command = lan.kadscope_command(2);
     command.args(["run", "--no-mdns", "--json", "--listen", &format!("{ip}/tcp/4001"), "-"]);
-    let server = LineProcess::start(command);
+    let server = Process::start(&mut command);
     let session: Value = serde_json::from_str(&server.wait_for(r#""event":"session""#)).expect("the event is JSON");
     server.wait_for(r#""event":"listening""#);
     (server, format!("/tcp/4001/p2p/{}", session["peer"].as_str().expect("the session has a peer ID")))
@@ -195,7 +193,7 @@ fn name_resolves_although_a_faster_server_denies_it() {
     let Some(lan) = super::create_lan(3) else { return };
     let _server = start_remote_server(&lan, "/ip4/10.99.0.2");
     let _name_server = start_name_server(&lan, &["dht.corp.example 10.99.0.2".to_owned()]);
-    let mut router = LineProcess::start_helper(&lan, 3, "names");
+    let mut router = lan.start_helper(3, "names");
     router.send_line("");
     router.wait_for("serves");
     lan.write_etc_file(1, "resolv.conf", "nameserver 10.99.0.2\nnameserver 10.99.0.3\n");

@@ -2,20 +2,15 @@
 
 use std::{
     env, fs,
-    io::{BufRead as _, BufReader, Write as _},
     path::PathBuf,
-    process::{Child, ChildStdin, Command, Stdio},
-    sync::{
-        atomic::{AtomicUsize, Ordering},
-        mpsc,
-    },
-    thread,
+    process::Command,
+    sync::atomic::{AtomicUsize, Ordering},
 };
 
 use crate::common::{
-    process::{KADSCOPE_BIN, RunToEnd as _, clean_command, send_signal},
+    child::Process,
+    process::{KADSCOPE_BIN, RunToEnd as _, clean_command},
     report_skipped,
-    wait::{Deadline, time_out},
 };
 
 /// The environment variable that selects the helper program that `lan::helper_process` runs.
@@ -108,6 +103,13 @@ impl Lan {
         command
     }
 
+    /// Starts a helper program (see `lan::helper_process`) on a host.
+    pub(super) fn start_helper(&self, host: usize, helper: &str) -> Process {
+        let test_binary = env::current_exe().expect("this test has a path");
+        let mut command = self.command(host, &test_binary.to_string_lossy());
+        Process::start(command.args(["lan::helper_process", "--exact", "--nocapture"]).env(HELPER_ENV_VAR, helper))
+    }
+
     /// Returns a command that runs kadscope on a host.
     pub(super) fn kadscope_command(&self, host: usize) -> Command {
         self.command(host, KADSCOPE_BIN)
@@ -131,74 +133,4 @@ fn etc_dir(namespace: &str) -> PathBuf {
 fn ip(arguments: &[&str]) -> Result<(), String> {
     let output = Command::new("ip").args(arguments).run_to_end().map_err(|error| format!("ip: {error}"))?;
     if output.status.success() { Ok(()) } else { Err(String::from_utf8_lossy(&output.stderr).trim().to_owned()) }
-}
-
-/// A child process that is driven line by line through its standard streams, and killed on drop.
-pub(super) struct LineProcess {
-    child: Child,
-    input: ChildStdin,
-    output: mpsc::Receiver<String>,
-}
-
-impl LineProcess {
-    /// Starts a helper program (see `lan::helper_process`) on a host.
-    pub(super) fn start_helper(lan: &Lan, host: usize, helper: &str) -> Self {
-        let test_binary = env::current_exe().expect("this test has a path");
-        let mut command = lan.command(host, &test_binary.to_string_lossy());
-        command.args(["lan::helper_process", "--exact", "--nocapture"]).env(HELPER_ENV_VAR, helper);
-        Self::start(command)
-    }
-
-    pub(super) fn start(mut command: Command) -> Self {
-        let mut child =
-            command.stdin(Stdio::piped()).stdout(Stdio::piped()).spawn().expect("failed to start the process");
-        let input = child.stdin.take().expect("stdin is piped");
-        let lines = BufReader::new(child.stdout.take().expect("stdout is piped")).lines();
-        let (sender, output) = mpsc::channel();
-        thread::spawn(move || lines.map_while(Result::ok).try_for_each(|line| sender.send(line)));
-        Self { child, input, output }
-    }
-
-    pub(super) fn send_signal(&self, name: &str) {
-        send_signal(self.child.id(), name);
-    }
-
-    pub(super) fn send_line(&mut self, line: &str) {
-        writeln!(self.input, "{line}").expect("failed to write to the process");
-    }
-
-    /// Waits until the output has contained each of these texts, in any order.
-    pub(super) fn wait_for_all(&self, texts: &[&str]) {
-        let mut missing = texts.to_vec();
-        self.read_until(&format!("{texts:?}"), |line| {
-            missing.retain(|text| !line.contains(text));
-            missing.is_empty()
-        });
-    }
-
-    /// Waits for a line that contains `text`, and returns it.
-    pub(super) fn wait_for(&self, text: &str) -> String {
-        self.read_until(&format!("{text:?}"), |line| line.contains(text))
-    }
-
-    fn read_until(&self, description: &str, mut is_last: impl FnMut(&str) -> bool) -> String {
-        let deadline = Deadline::start();
-        let mut lines: Vec<String> = Vec::new();
-        loop {
-            let seen = || format!("waited for {description}, and read:\n{}", lines.join("\n"));
-            deadline.check(seen);
-            let line = self.output.recv_timeout(deadline.remaining()).unwrap_or_else(|_| time_out(seen()));
-            if is_last(&line) {
-                return line;
-            }
-            lines.push(line);
-        }
-    }
-}
-
-impl Drop for LineProcess {
-    fn drop(&mut self) {
-        let _ = self.child.kill();
-        let _ = self.child.wait();
-    }
 }

@@ -1,12 +1,6 @@
 //! Several terminals on a machine without a network, or with a firewall that drops mDNS.
 
-use super::{
-    create_lan,
-    firewall::run_nft,
-    laptop::Laptop,
-    net::{Lan, LineProcess},
-    start_tui,
-};
+use super::{create_lan, firewall::run_nft, laptop::Laptop, net::Lan, start_tui};
 use crate::common::{
     assertions::assert_contains,
     process::RunToEnd as _,
@@ -191,7 +185,7 @@ fn terminals_meet_behind_a_firewall_and_notice_its_removal() {
 #[test]
 fn printer_does_not_hide_a_firewall() {
     let Some(lan) = lan_with_rules(DROP_OUTBOUND) else { return };
-    let mut printer = LineProcess::start_helper(&lan, 2, "announcer");
+    let mut printer = lan.start_helper(2, "announcer");
     printer.send_line("_ipp._tcp.local. printer\n");
     printer.wait_for("announces");
     start_tui(&lan, 1, &[]).wait_for(BLOCKED_HINT);

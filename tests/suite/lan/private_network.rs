@@ -2,9 +2,10 @@
 
 use std::fs;
 
-use super::net::{Lan, LineProcess};
+use super::net::Lan;
 use crate::common::{
     assertions::{assert_contains, assert_not_contains},
+    child::Process,
     process::{RunToEnd as _, combined_output},
 };
 
@@ -46,12 +47,12 @@ fn node_without_the_key_is_told_about_it_after_finding_peers_by_mdns() {
     let Some(lan) = super::create_lan(2) else { return };
     let mut command = lan.kadscope_command(1);
     command.args(["run", "--json", "--swarm-key", concat!(env!("CARGO_MANIFEST_DIR"), "/tests/keys/swarm.key"), "-"]);
-    let private = LineProcess::start(command);
+    let private = Process::start(&mut command);
     private.wait_for("/ip4/10.99.0.1/tcp/");
 
     let mut command = lan.kadscope_command(2);
     command.args(["run", "--json", "--ready", "0", "-"]);
-    let mut outsider = LineProcess::start(command);
+    let mut outsider = Process::start(&mut command);
     outsider.wait_for("dial_failed");
     outsider.send_line("get greeting");
     let result = outsider.wait_for("unreachable");

@@ -2,21 +2,18 @@
 
 use serde_json::Value;
 
-use super::{
-    create_lan,
-    firewall::run_nft,
-    net::{Lan, LineProcess},
-};
+use super::{create_lan, firewall::run_nft, net::Lan};
 use crate::common::{
     assertions::assert_contains,
+    child::Process,
     process::{RunToEnd as _, stdout_text},
     report_skipped,
 };
 
-fn start(lan: &Lan, host: usize, arguments: &[&str]) -> LineProcess {
+fn start(lan: &Lan, host: usize, arguments: &[&str]) -> Process {
     let mut command = lan.kadscope_command(host);
     command.args(arguments);
-    LineProcess::start(command)
+    Process::start(&mut command)
 }
 
 #[test]
@@ -36,7 +33,7 @@ fn script_waits_for_an_announced_peer_that_is_slower_than_the_first() {
 fn get_from_slow_holder(lan: &Lan) -> Option<Value> {
     let [mut holder, empty] =
         [(); 2].map(|()| start(lan, 2, &["run", "--no-mdns", "--listen", "/ip4/10.99.0.2/tcp/0", "-"]));
-    let mut announcer = LineProcess::start_helper(lan, 2, "announcer");
+    let mut announcer = lan.start_helper(2, "announcer");
     for node in [&holder, &empty] {
         announcer.send_line(&node.wait_for("listening ").replace("listening", "_p2p._udp.local."));
     }

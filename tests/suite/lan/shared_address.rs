@@ -1,12 +1,9 @@
 //! Tests with hosts that share an address and a port. For example, every machine with Docker has 172.17.0.1.
 
-use super::{
-    create_lan,
-    laptop::Laptop,
-    net::{Lan, LineProcess},
-};
+use super::{create_lan, laptop::Laptop, net::Lan};
 use crate::common::{
     TEST_TIMEOUT,
+    child::Process,
     process::{RunToEnd as _, kadscope, stderr_text},
     temp_dir,
     wait::poll_for,
@@ -62,7 +59,7 @@ fn peers_with_an_address_of_this_machine_are_reached() {
     let mut command = lan.kadscope_command(1);
     command.args(["run", "--no-mdns", "--mode", "client", "--listen", "/ip4/0.0.0.0/tcp/0", "--peer", &second.address]);
     command.args(["-c", "crawl", "-c", "put greeting hello", "-c", "copies greeting", "-c", "get greeting"]);
-    let client = LineProcess::start(command);
+    let client = Process::start(&mut command);
     client.wait_for("3 peers found, 3 reached. ");
     client.wait_for("acknowledged by 3 of 3 peers");
     client.wait_for("held by 3 of the 3 closest");
@@ -74,7 +71,7 @@ fn peer_found_by_mdns_is_named_when_it_takes_part() {
     let Some(lan) = create_lan(2) else { return };
     let mut command = lan.kadscope_command(2);
     command.args(["run", "-"]);
-    let mut other = LineProcess::start(command);
+    let mut other = Process::start(&mut command);
     let id = other.wait_for("peer ").replace("peer ", "");
     other.wait_for("listening ");
 
@@ -97,7 +94,7 @@ fn peer_found_by_mdns_is_named_when_it_takes_part() {
     let socket = folder.path().join("socket").display().to_string();
     let mut command = lan.kadscope_command(1);
     command.args(["serve", "--socket", &socket]);
-    let _service = LineProcess::start(command);
+    let _service = Process::start(&mut command);
     let attach = || kadscope().args(["attach", &socket, "-c", "get greeting"]).run_to_end().expect("failed to attach");
     let output = poll_for(TEST_TIMEOUT, || Some(attach()).filter(|output| output.status.success()));
     assert_eq!(stderr_text(&output.expect("the service should find the value")), "");

@@ -31,14 +31,12 @@ use crate::common::{
     is_linux, key,
     pipe::read_pipe,
     process::{
-        KADSCOPE_BIN, RunToEnd as _, clean_command, combined_output, command_args, kadscope_command, stdout_text,
-        wait_for_exit,
+        KADSCOPE_BIN, LOOPBACK_ARGS, RunToEnd as _, clean_command, combined_output, command_args, kadscope_command,
+        stdout_text, wait_for_exit,
     },
     wait::wait_until_async,
 };
 
-/// Arguments that keep a node off the local network.
-const LOOPBACK_ARGS: [&str; 3] = ["--no-mdns", "--listen", "/ip4/127.0.0.1/tcp/0"];
 const RECORDS_FILE: &str = "records.jsonl";
 /// The first line of the records file.
 const RECORDS_HEADER: &str = r#"{"event":"data","version":1}"#;

@@ -2,9 +2,8 @@
 
 use std::{
     fs,
-    io::{BufRead as _, BufReader, Lines, Write as _},
+    io::{BufRead as _, Write as _},
     net::TcpStream,
-    process::Stdio,
 };
 
 use kadscope_engine::{
@@ -19,14 +18,11 @@ use crate::{
         NodeHarness,
         assertions::{assert_contains, assert_not_contains},
         bind_refusing_port,
-        pipe::{Pipe, read_pipe},
+        child::Process,
         process::{RunToEnd as _, combined_output, kadscope},
         tools::node_js_command,
     },
-    node::{
-        reasons::{OFFLINE_PEER, drain, failing_dial, spawn_tcp_server},
-        websocket::ChildGuard,
-    },
+    node::reasons::{OFFLINE_PEER, drain, failing_dial, spawn_tcp_server},
 };
 
 const KEY_FILE: &str = include_str!("../../keys/swarm.key");
@@ -266,37 +262,22 @@ async fn failed_incoming_handshakes_are_rate_limited() {
 
 /// A js-libp2p node that runs `tests/js/stack.mjs`.
 struct JsPeer {
-    process: ChildGuard,
-    output: Lines<BufReader<Pipe>>,
+    process: Process,
     address: String,
 }
 
 impl JsPeer {
     /// Returns `None` if the test must be skipped.
     fn start(stack: &str) -> Option<Self> {
-        let mut child = node_js_command()?
-            .args(["stack.mjs", stack])
-            .stdin(Stdio::piped())
-            .stdout(Stdio::piped())
-            .spawn()
-            .expect("failed to start the process");
-        let output = read_pipe(child.stdout.take()).lines();
-
-        let mut peer = Self { process: ChildGuard(child), output, address: String::new() };
-        peer.address = peer.read_line();
-        Some(peer)
+        let process = Process::start(node_js_command()?.args(["stack.mjs", stack]));
+        let address = process.read_line();
+        Some(Self { process, address })
     }
 
     /// Makes the peer dial a node, and returns its description of the result.
     fn dial(&mut self, node: &NodeHarness) -> String {
-        let input = self.process.0.stdin.as_mut().expect("stdin is piped");
-        writeln!(input, "{}", node.address()).expect("failed to write to the process");
-        self.read_line()
-    }
-
-    fn read_line(&mut self) -> String {
-        let line = self.output.next().expect("the peer has stopped; run `npm install` in tests/js");
-        line.expect("failed to read from the process")
+        self.process.send_line(&node.address().to_string());
+        self.process.read_line()
     }
 }
 

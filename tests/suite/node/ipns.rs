@@ -16,7 +16,7 @@ use crate::common::{
     NodeHarness,
     assertions::{assert_contains, assert_not_contains},
     key,
-    process::{command_args, kadscope, stderr_text, stdout_text},
+    process::{LOOPBACK_ARGS, command_args, kadscope, stderr_text, stdout_text},
     wait::within_deadline,
 };
 
@@ -189,7 +189,9 @@ async fn paused_put_does_not_block_script_and_is_not_overwritten_by_older_record
     let put_older = put_command(SEQUENCE_7);
 
     let run = Command::from(kadscope())
-        .args(["run", "--no-mdns", "--listen", "/ip4/127.0.0.1/tcp/0", "--peer", &holder_address])
+        .arg("run")
+        .args(LOOPBACK_ARGS)
+        .args(["--peer", &holder_address])
         .args(command_args(&["pause", &put_newer, "resume", &put_older]))
         .kill_on_drop(true)
         .output();

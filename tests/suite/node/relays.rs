@@ -31,7 +31,7 @@ use crate::common::{
     assertions::assert_contains,
     bind_refusing_port, default_node_config,
     identity::new_identity,
-    process::{RunToEnd as _, kadscope},
+    process::{LOOPBACK_ARGS, RunToEnd as _, kadscope},
     scripted::{
         ADD_PROVIDER, CLOSER_PEERS_FIELD, FIND_NODE, GET_PROVIDERS, KEY_FIELD, PROVIDER_PEERS_FIELD, ScriptedClient,
         ScriptedPeer, by_localhost, encode_field, encode_message, encode_peer, return_peers,
@@ -393,7 +393,7 @@ async fn line_break_in_an_address_does_not_start_a_line_of_output() {
     provider.request(encode_message(ADD_PROVIDER, &[encode_field(KEY_FIELD, b"film".to_vec()), record])).await;
 
     let mut command = kadscope();
-    command.args(["run", "--no-mdns", "--listen", "/ip4/127.0.0.1/tcp/0", "--peer", &server.address().to_string()]);
+    command.arg("run").args(LOOPBACK_ARGS).args(["--peer", &server.address().to_string()]);
     command.args(["-c", "providers film", "-c", "copies --providers film"]);
     let output = tokio::task::spawn_blocking(move || command.run_to_end()).await.expect("the task failed");
     let stdout = String::from_utf8(output.expect("failed to run kadscope").stdout).expect("the output should be UTF-8");

@@ -24,7 +24,7 @@ use crate::common::{
     assertions::{assert_contains, assert_not_contains},
     identity::new_identity,
     key,
-    process::{RunToEnd as _, combined_output, kadscope, wait_for_exit},
+    process::{LOOPBACK_ARGS, RunToEnd as _, combined_output, kadscope, wait_for_exit},
     reserve_port, temp_dir,
     wait::wait_until_async,
 };
@@ -261,7 +261,7 @@ async fn damaged_cache_is_reported_once_and_the_rest_is_restored() {
 
 fn run_with_data(dir: &Path, args: &[&str]) -> String {
     let mut command = kadscope();
-    command.args(["run", "--no-mdns", "--listen", "/ip4/127.0.0.1/tcp/0", "--data"]).arg(dir).args(args);
+    command.arg("run").args(LOOPBACK_ARGS).arg("--data").arg(dir).args(args);
     combined_output(&command.run_to_end().expect("failed to run kadscope"))
 }
 
@@ -417,7 +417,7 @@ mod slow {
         let mut client = NodeHarness::start_isolated(|_| {}).await;
         let dir = temp_dir();
         let mut command = kadscope();
-        command.args(["serve", "--no-mdns", "--listen", "/ip4/127.0.0.1/tcp/0", "--data"]).arg(dir.path());
+        command.arg("serve").args(LOOPBACK_ARGS).arg("--data").arg(dir.path());
         command.args(["--peer", &client.address().to_string()]).stderr(Stdio::null());
         let mut server = command.spawn().expect("failed to start kadscope");
         client.wait_for_table_size(1).await;

@@ -4,7 +4,7 @@
 use std::{
     io::{BufRead as _, BufReader, Read as _, Write as _},
     net::TcpStream,
-    process::{Child, Command, Stdio},
+    process::Command,
     sync::mpsc,
 };
 
@@ -15,8 +15,9 @@ use crate::{
     common::{
         NodeHarness, TEST_TIMEOUT,
         assertions::assert_contains,
-        bind_refusing_port, key,
-        pipe::read_pipe,
+        bind_refusing_port,
+        child::Process,
+        key,
         process::{RunToEnd as _, combined_output, kadscope},
         tools::node_js_command,
     },
@@ -49,23 +50,10 @@ fn run_to_completion(options: &[&str], commands: &[&str]) -> (bool, String) {
 }
 
 /// Starts kadscope in the background. Returns the process and its listen address.
-fn spawn_server(options: &[&str]) -> (ChildGuard, String) {
-    let child = kadscope_run(options, &[])
-        .args(["--json", "-"])
-        .stdin(Stdio::piped())
-        .stdout(Stdio::piped())
-        .spawn()
-        .expect("failed to start the process");
-    let mut server = ChildGuard(child);
-
-    let mut lines = read_pipe(server.0.stdout.take()).lines().map_while(Result::ok);
-    let line = lines.find(|line| line.contains(r#""event":"listening""#)).expect("the server should be listening");
-    // Keep draining stdout, so that the server never blocks on a full pipe.
-    std::thread::spawn(move || lines.count());
-
-    let event: serde_json::Value = serde_json::from_str(&line).expect("valid JSON");
-    let address = event["address"].as_str().expect("the event should have an address");
-    (server, address.to_owned())
+fn spawn_server(options: &[&str]) -> (Process, String) {
+    let server = Process::start(kadscope_run(options, &[]).args(["--json", "-"]));
+    let address = server.read_listen_address();
+    (server, address)
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -243,28 +231,11 @@ fn read_http_head(stream: &TcpStream) -> Vec<u8> {
     head
 }
 
-/// Stops a child process on drop, by closing its stdin and waiting for it to exit.
-pub(crate) struct ChildGuard(pub(crate) Child);
-
-impl Drop for ChildGuard {
-    fn drop(&mut self) {
-        drop(self.0.stdin.take());
-        let _ = self.0.wait();
-    }
-}
-
 /// Starts a js-libp2p node. Returns the process and its listen address.
-fn spawn_js_node() -> Option<(ChildGuard, String)> {
-    let mut child = node_js_command()?
-        .arg("node.mjs")
-        .stdin(Stdio::piped())
-        .stdout(Stdio::piped())
-        .spawn()
-        .expect("failed to start the process");
-
-    let mut address = String::new();
-    read_pipe(child.stdout.take()).read_line(&mut address).expect("failed to read the address");
-    Some((ChildGuard(child), address.trim().to_owned()))
+fn spawn_js_node() -> Option<(Process, String)> {
+    let node = Process::start(node_js_command()?.arg("node.mjs"));
+    let address = node.read_line();
+    Some((node, address))
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -45,8 +45,6 @@ use crate::common::{
 
 /// The arguments for a small demo network without the tour and without latency.
 const SMALL_DEMO: [&str; 7] = ["demo", "12", "--expert", "--seed", "1", "--latency", "0"];
-/// The arguments for a real node that other machines cannot see.
-const LOOPBACK_ONLY: [&str; 3] = ["--no-mdns", "--listen", "/ip4/127.0.0.1/tcp/0"];
 /// The start of each pane's title. After its key, the `F4` pane names whatever it shows.
 const PANE_TITLES: [&str; 4] = ["F2 Peers", "F3 Routing table", "╭ F4 ", "╭ Command"];
 

@@ -1,7 +1,11 @@
 //! Tests of the longest durations that options accept.
 
-use super::{InteractiveProcess, assert_exit_code, loopback_args, run_kadscope};
-use crate::common::{assertions::assert_contains, process::stderr_text, reserve_port};
+use super::{assert_exit_code, run_kadscope, start_interactive};
+use crate::common::{
+    assertions::assert_contains,
+    process::{loopback_args, stderr_text},
+    reserve_port,
+};
 
 const OPTIONS: [&str; 5] = ["--timeout", "--ready", "--record-ttl", "--republish", "--slow-after"];
 
@@ -20,7 +24,7 @@ fn longest_duration_works() {
     let (_reservation, port) = reserve_port();
     let address = format!("/ip4/127.0.0.1/tcp/{port}");
     let longest: Vec<&str> = OPTIONS.into_iter().flat_map(|option| [option, "10000years"]).collect();
-    let server = InteractiveProcess::start(&["--no-mdns", "--listen", &address]);
+    let server = start_interactive(&["--no-mdns", "--listen", &address]);
 
     let args = [&loopback_args(&["--peer", &address])[..], &longest].concat();
     let output = run_kadscope(&args, &["put a b", "provide a", "get a", "copies a", "records"]);

@@ -118,7 +118,7 @@ fn new_nodes_get_free_ids_until_there_are_none() {
 
 #[test]
 fn churn_reuses_ids_in_a_full_space() {
-    let mut process = InteractiveProcess::start(&["--ids", "00,01,10,11", "--json"]);
+    let mut process = start_interactive(&["--ids", "00,01,10,11", "--json"]);
     process.send_line("churn 600");
 
     // Only three nodes can leave, so they must come back for this many to do so.

@@ -2,11 +2,11 @@
 
 use std::{fs, io::Read as _};
 
-use super::{TestDir, assert_exit_code, json_events, kadscope_command, loopback_args, result_lines, run_kadscope};
+use super::{TestDir, assert_exit_code, json_events, kadscope_command, result_lines, run_kadscope};
 use crate::common::{
     assertions::{assert_contains, assert_ends_with, assert_not_contains, assert_starts_with},
     pipe::read_pipe,
-    process::{RunToEnd as _, kadscope, stderr_text, stdout_text, wait_for_exit},
+    process::{RunToEnd as _, kadscope, loopback_args, stderr_text, stdout_text, wait_for_exit},
     temp_dir,
     wait::wait_until,
 };

@@ -2,8 +2,8 @@
 
 use std::net::TcpListener;
 
-use super::{LOOPBACK_ARGS, result_lines, run_kadscope};
-use crate::common::assertions::assert_contains;
+use super::{result_lines, run_kadscope};
+use crate::common::{assertions::assert_contains, process::LOOPBACK_ARGS};
 
 #[test]
 #[ignore = "waits for kad's real clock: cargo test -- --ignored slow::"]

@@ -9,7 +9,7 @@ use std::{
     fs::{self, File},
     os::unix::fs::symlink,
     path::{Path, PathBuf},
-    process::{Child, Command, Stdio},
+    process::{Command, Stdio},
     thread,
 };
 
@@ -18,6 +18,7 @@ use tempfile::TempDir;
 
 use super::{CodeBlock, Page, load_pages};
 use crate::common::{
+    child::Process,
     process::{RunToEnd as _, clean_command, combined_output},
     reserve_port, temp_dir,
     terminal::{Terminal, pty_size},
@@ -57,21 +58,12 @@ struct Step {
     output: ExpectedOutput,
 }
 
-/// A command that ends in `&`. It is killed on drop.
-struct BackgroundJob(Child);
-
-impl Drop for BackgroundJob {
-    fn drop(&mut self) {
-        let _ = self.0.kill();
-        let _ = self.0.wait();
-    }
-}
-
 /// The terminals, processes and files of someone who follows a page.
 struct Reader {
     /// The explorers, by the name of their terminal.
     explorers: BTreeMap<String, Terminal>,
-    jobs: Vec<BackgroundJob>,
+    /// The commands that end in `&`.
+    jobs: Vec<Process>,
     last_status: i32,
     port: u16,
     _port_reservation: Option<Socket>,
@@ -215,8 +207,8 @@ impl Reader {
     fn start_job(&mut self, command: &str, expected: &ExpectedOutput) {
         let path = self.path(&format!("job-{}.txt", self.jobs.len()));
         let file = File::create(&path).expect("failed to create the file");
-        let child = self.shell(&format!("exec {command} 2>&1")).stdout(file).spawn();
-        self.jobs.push(BackgroundJob(child.expect("failed to start the shell")));
+        let child = Process::spawn(self.shell(&format!("exec {command} 2>&1")).stdout(file));
+        self.jobs.push(child);
 
         let output = || String::from_utf8_lossy(&fs::read(&path).expect("failed to read the output")).into_owned();
         wait_until(|| expected.matches_start(&output()), || format!("`{command}` printed:\n{}", output()));

@@ -7,11 +7,11 @@ use std::{
     process::{Child, Command, Stdio},
 };
 
-use super::{LOOPBACK_ONLY, headless_command, path_in, read_file, server::Server, wait_for_file_text, write_file};
+use super::{headless_command, path_in, read_file, server::Server, wait_for_file_text, write_file};
 use crate::common::{
     assertions::{assert_contains, assert_not_contains},
     pipe::read_pipe,
-    process::{KADSCOPE_BIN, RunToEnd as _, send_signal, wait_for_exit},
+    process::{KADSCOPE_BIN, LOOPBACK_ARGS, RunToEnd as _, send_signal, wait_for_exit},
     report_skipped, temp_dir,
     terminal::{Terminal, key, unwrap_lines},
 };
@@ -327,7 +327,7 @@ fn socket_is_private_and_wrong_paths_are_explained() {
     let server = Server::start(&[]);
     let socket = server.socket();
     let regular_file = server.path("notices");
-    let serve_at = |path| [&["serve", "--socket", path][..], &LOOPBACK_ONLY].concat();
+    let serve_at = |path| [&["serve", "--socket", path][..], &LOOPBACK_ARGS].concat();
     for (arguments, expected) in [
         (serve_at(&socket), "another process is already listening on this socket"),
         (serve_at(&regular_file), "a file with this name already exists"),

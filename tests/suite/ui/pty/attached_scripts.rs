@@ -5,10 +5,10 @@ use std::{fs, process::Output};
 use serde_json::Value;
 use tempfile::TempDir;
 
-use super::{LOOPBACK_ONLY, path_in, server::Server, write_file};
+use super::{path_in, server::Server, write_file};
 use crate::common::{
     assertions::{assert_contains, assert_ends_with, assert_not_contains, assert_starts_with},
-    process::{RunToEnd as _, command_args, kadscope, stderr_text, stdout_text},
+    process::{LOOPBACK_ARGS, RunToEnd as _, command_args, kadscope, stderr_text, stdout_text},
     temp_dir,
     terminal::Terminal,
     wait::wait_until,
@@ -79,7 +79,7 @@ fn every_command_gets_the_same_kind_of_result_in_run_and_attach() {
     let attached = json_results(&attach_in(&viewer_folder, &server, &["--json"], &attach_lines));
     let run_folder = temp_dir();
     let mut run = kadscope();
-    run.args(["run", "--json", "--peer", &run_peer.address()]).args(LOOPBACK_ONLY).current_dir(run_folder.path());
+    run.args(["run", "--json", "--peer", &run_peer.address()]).args(LOOPBACK_ARGS).current_dir(run_folder.path());
     let ran = json_results(&run.args(command_args(&lines_for(&run_peer))).run_to_end().expect("failed to start"));
 
     assert_eq!((attached.len(), ran.len()), (commands.len(), commands.len()));

@@ -2,10 +2,10 @@
 
 use std::time::{Duration, SystemTime};
 
-use super::{LOOPBACK_ONLY, headless_command, server::Server, write_file};
+use super::{headless_command, server::Server, write_file};
 use crate::common::{
     assertions::{assert_contains, assert_not_contains},
-    process::{KADSCOPE_BIN, RunToEnd as _, combined_output, kadscope},
+    process::{KADSCOPE_BIN, LOOPBACK_ARGS, RunToEnd as _, combined_output, kadscope},
     temp_dir,
 };
 
@@ -35,7 +35,7 @@ fn dial_securely(server: &Server) -> String {
 
     let trusted = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/keys/fullchain.pem");
     let mut command = headless_command(KADSCOPE_BIN, &["run", "--certificate", trusted, "-c", &dial]);
-    combined_output(&command.args(LOOPBACK_ONLY).run_to_end().expect("failed to run kadscope"))
+    combined_output(&command.args(LOOPBACK_ARGS).run_to_end().expect("failed to run kadscope"))
 }
 
 #[test]
@@ -96,7 +96,7 @@ fn short_lived_certificate_warns_only_in_its_last_quarter() {
         write_file(&folder, "clock", offset.as_secs().to_string());
 
         let mut command = kadscope();
-        command.args(["run", "--certificate", certificate, "-c", "peers"]).args(LOOPBACK_ONLY);
+        command.args(["run", "--certificate", certificate, "-c", "peers"]).args(LOOPBACK_ARGS);
         command.env("KADSCOPE_TEST_CLOCK", folder.path().join("clock"));
         let output = combined_output(&command.run_to_end().expect("failed to run kadscope"));
         assert_eq!(output.contains("six-days.pem expires at"), should_warn, "{output}");

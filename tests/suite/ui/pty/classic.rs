@@ -13,12 +13,11 @@ use crate::common::{
     NodeHarness,
     assertions::assert_contains,
     identity::new_identity,
-    process::{collect_output, kadscope, stderr_text, stdout_text},
+    process::{LOOPBACK_ARGS, collect_output, kadscope, stderr_text, stdout_text},
     temp_dir,
     terminal::Terminal,
 };
 
-const LOOPBACK: [&str; 3] = ["--no-mdns", "--listen", "/ip4/127.0.0.1/tcp/0"];
 const COMMANDS: [&str; 7] =
     ["GET 123", "PUT 123", "PUT 123 123456789", "GET 123", "PUT_PROVIDER 234", "GET_PROVIDERS 234", "GET 234"];
 const NO_PEERS: &str = "No peers to query. Connect to one with `dial`, or start with --peer";
@@ -87,20 +86,24 @@ fn assert_typed(args: &[&str], ready: &str, results: [&str; 7]) {
 
 #[test]
 fn alone() {
-    assert_piped(&LOOPBACK, ALONE);
-    assert_typed(&LOOPBACK, "listening on", ALONE);
+    assert_piped(&LOOPBACK_ARGS, ALONE);
+    assert_typed(&LOOPBACK_ARGS, "listening on", ALONE);
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn piped_beside_a_peer() {
     let peer = NodeHarness::start_isolated(|_| {}).await;
-    assert_piped(&[&LOOPBACK[..], &["--peer", &peer.address().to_string()]].concat(), BESIDE_A_PEER);
+    assert_piped(&[&LOOPBACK_ARGS[..], &["--peer", &peer.address().to_string()]].concat(), BESIDE_A_PEER);
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn typed_beside_a_peer() {
     let peer = NodeHarness::start_isolated(|_| {}).await;
-    assert_typed(&[&LOOPBACK[..], &["--peer", &peer.address().to_string()]].concat(), "1 connected", BESIDE_A_PEER);
+    assert_typed(
+        &[&LOOPBACK_ARGS[..], &["--peer", &peer.address().to_string()]].concat(),
+        "1 connected",
+        BESIDE_A_PEER,
+    );
 }
 
 #[test]
@@ -114,14 +117,14 @@ fn demo_takes_piped_commands_but_a_lesson_does_not() {
 
 #[test]
 fn input_without_a_command_is_an_error() {
-    let output = pipe(&LOOPBACK, "# only a comment\n");
+    let output = pipe(&LOOPBACK_ARGS, "# only a comment\n");
     assert_eq!(output.status.code(), Some(2));
     assert_contains(&stderr_text(&output), "standard input has no commands");
 }
 
 #[test]
 fn tab_and_the_help_know_aliases() {
-    let mut terminal = Terminal::start(&LOOPBACK);
+    let mut terminal = Terminal::start(&LOOPBACK_ARGS);
     terminal.wait_for("listening on");
     terminal.run("PUT_P\tfilm", "provide film: ");
     terminal.type_keys("\x1bOP/PUT_PROVIDER");

@@ -4,14 +4,15 @@ use std::{
     fs::{self, OpenOptions},
     io::Write as _,
     os::unix::net::UnixStream,
-    process::{Child, Command, Stdio},
+    process::{Command, Stdio},
 };
 
 use tempfile::TempDir;
 
-use super::{LOOPBACK_ONLY, headless_command, path_in, read_file, wait_for_file_text};
+use super::{headless_command, path_in, read_file, wait_for_file_text};
 use crate::common::{
-    process::{KADSCOPE_BIN, send_signal, wait_for_exit},
+    child::Process,
+    process::{KADSCOPE_BIN, LOOPBACK_ARGS, send_signal, wait_for_exit},
     temp_dir,
     terminal::Terminal,
     wait::wait_until,
@@ -21,7 +22,7 @@ const STARTED_NOTICE: &str = "listening on";
 
 /// A node without a terminal. Its socket and its notices are files in the folder.
 pub(super) struct Server {
-    process: Child,
+    process: Process,
     pub(super) folder: TempDir,
 }
 
@@ -51,12 +52,12 @@ impl Server {
     /// Ends the node with SIGTERM, and checks that it succeeds.
     pub(super) fn stop(&mut self) {
         self.signal("TERM");
-        let status = wait_for_exit(&mut self.process);
+        let status = wait_for_exit(&mut self.process.child);
         assert!(status.success(), "{}", self.notices());
     }
 
     pub(super) fn pid(&self) -> u32 {
-        self.process.id()
+        self.process.child.id()
     }
 
     pub(super) fn signal(&self, name: &str) {
@@ -120,14 +121,6 @@ impl Server {
     }
 }
 
-impl Drop for Server {
-    fn drop(&mut self) {
-        // Both calls fail if the node has already ended.
-        let _ = self.process.kill();
-        let _ = self.process.wait();
-    }
-}
-
 /// Prepares to run kadscope in a new session, where it has no controlling terminal.
 fn detached_command() -> Command {
     if cfg!(target_os = "linux") {
@@ -141,18 +134,18 @@ fn detached_command() -> Command {
     command
 }
 
-fn spawn(folder: &TempDir, arguments: &[&str]) -> Child {
+fn spawn(folder: &TempDir, arguments: &[&str]) -> Process {
     let notices = OpenOptions::new().create(true).append(true).open(path_in(folder, "notices"));
-    detached_command()
+    let mut command = detached_command();
+    command
         .arg("serve")
-        .args(LOOPBACK_ONLY)
+        .args(LOOPBACK_ARGS)
         .args(["--identity", &path_in(folder, "key"), "--socket", &path_in(folder, "socket")])
         .args(arguments)
         .env("KADSCOPE_TEST_CLOCK", path_in(folder, "clock"))
         .env("KADSCOPE_LOG", "debug")
         .current_dir(folder.path())
         .stdout(Stdio::null())
-        .stderr(notices.expect("failed to open the file for notices"))
-        .spawn()
-        .expect("failed to start the node")
+        .stderr(notices.expect("failed to open the file for notices"));
+    Process::spawn(&mut command)
 }

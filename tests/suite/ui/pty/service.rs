@@ -11,10 +11,10 @@ use std::{
 
 use tempfile::TempDir;
 
-use super::{LOOPBACK_ONLY, headless_command, read_file, server::Server, wait_for_file_text, write_file};
+use super::{headless_command, read_file, server::Server, wait_for_file_text, write_file};
 use crate::common::{
     assertions::{assert_contains, assert_not_contains},
-    process::{KADSCOPE_BIN, send_signal, wait_for_exit},
+    process::{KADSCOPE_BIN, LOOPBACK_ARGS, send_signal, wait_for_exit},
     temp_dir,
     terminal::{Terminal, key},
     tools::report_missing_tool,
@@ -50,7 +50,7 @@ fn put_and_wait_for_recording(server: &Server, key: &str) {
 fn startup_notices(folder: &TempDir, name: &str, value: &str) -> String {
     let stderr = File::create(folder.path().join("stderr")).expect("failed to create the file");
     let mut command = headless_command(KADSCOPE_BIN, &["serve"]);
-    let mut node = command.args(LOOPBACK_ONLY).env(name, value).stderr(stderr).spawn().expect("failed to start");
+    let mut node = command.args(LOOPBACK_ARGS).env(name, value).stderr(stderr).spawn().expect("failed to start");
     wait_for_file_text(folder, "stderr", "listening on");
     send_signal(node.id(), "TERM");
     assert!(wait_for_exit(&mut node).success());
@@ -117,7 +117,7 @@ fn hangup_under_nohup_reopens_files() {
 
 #[test]
 fn hangup_ends_node_that_has_terminal() {
-    let session = Terminal::start(&[&["serve"][..], &LOOPBACK_ONLY].concat());
+    let session = Terminal::start(&[&["serve"][..], &LOOPBACK_ARGS].concat());
     session.wait_for("listening on");
     session.send_signal("HUP");
     let (status, screen) = session.wait_for_end();

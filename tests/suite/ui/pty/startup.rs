@@ -2,17 +2,17 @@
 
 use std::{fs, net::TcpListener, os::unix::fs::PermissionsExt as _};
 
-use super::{LOOPBACK_ONLY, headless_command, path_in, read_file, run_to_error, write_file};
+use super::{headless_command, path_in, read_file, run_to_error, write_file};
 use crate::common::{
     assertions::assert_contains,
-    process::{KADSCOPE_BIN, RunToEnd as _},
+    process::{KADSCOPE_BIN, LOOPBACK_ARGS, RunToEnd as _},
     temp_dir,
     terminal::Terminal,
 };
 
 #[test]
 fn explorer_opens_real_node() {
-    let session = Terminal::start(&[&LOOPBACK_ONLY[..], &["--identity", "key"]].concat());
+    let session = Terminal::start(&[&LOOPBACK_ARGS[..], &["--identity", "key"]].concat());
     session.wait_for("Peers");
     assert!(session.home.path().join("key").exists());
     session.quit();
@@ -66,7 +66,7 @@ fn unusable_identity_is_reported_and_kept() {
 
     for (name, expected) in cases {
         let identity = path_in(&folder, name);
-        let message = run_to_error(&[&LOOPBACK_ONLY[..], &["--identity", &identity]].concat(), 2);
+        let message = run_to_error(&[&LOOPBACK_ARGS[..], &["--identity", &identity]].concat(), 2);
         assert_contains(&message, expected);
         assert_contains(&message, name);
     }
