@@ -199,7 +199,7 @@ fn peer_json(peer: &Peer, state: &State, demo: &DemoNetwork) -> Value {
 fn record_json(record: &RecordEntry, state: &State, now: Timestamp) -> Value {
     let next_republish = match state.records.schedule.next_resend(record, &state.session, now) {
         NextResend::At(at) => Some(to_seconds(at)),
-        NextResend::Never => None,
+        NextResend::Unknown | NextResend::Never => None,
     };
     json!({
         "key": &record.identity.key,

@@ -159,6 +159,7 @@ fn write_schedule(page: &mut PageWriter, scene: &Scene, record: &RecordEntry) {
         NextResend::At(at) => {
             format!("in about {} (estimated, because kad does not expose its timers)", format_remaining(at.since(now)))
         }
+        NextResend::Unknown => "time not known".to_owned(),
         NextResend::Never => "–".to_owned(),
     };
     page.field("republish", &resend);

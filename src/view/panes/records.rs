@@ -202,6 +202,7 @@ fn draw_rows(canvas: &mut Canvas, area: Rect, scene: &Scene, rows: Vec<(Row, &Re
         .with(Column::number("republish").width(9), |record, _| {
             match state.records.schedule.next_resend(record, &state.session, now) {
                 NextResend::At(at) => format!("~{}", format_remaining(at.since(now))),
+                NextResend::Unknown => "not known".to_owned(),
                 NextResend::Never => "–".to_owned(),
             }
         })

@@ -19,6 +19,8 @@ use crate::dht::{Kind, REPLICATION_INTERVAL, REPROVIDE_INTERVAL, RecordOrigin, S
 pub enum NextResend {
     /// The record will be resent at about this time.
     At(Timestamp),
+    /// Upkeep counts from the arrival of the record, which came before a snapshot or a restart.
+    Unknown,
     Never,
 }
 
@@ -54,6 +56,7 @@ impl ResendSchedule {
     /// Returns when a record will be resent. If the record expires first, kad drops it instead.
     pub fn next_resend(&self, record: &RecordEntry, session: &SessionInfo, now: Timestamp) -> NextResend {
         match self.next_run_for(record, session, now) {
+            Some(_) if runs_upkeep(session) && record.last_arrived_at().is_none() => NextResend::Unknown,
             Some(run) if record.expires_at.is_none_or(|expiry| expiry > run) => NextResend::At(run),
             _ => NextResend::Never,
         }

@@ -168,6 +168,7 @@ fn write_facts(page: &mut PageWriter, scene: &Scene, record: &RecordEntry) {
     let resend = match state.records.schedule.next_resend(record, &state.session, now) {
         NextResend::At(_) if state.session.program.is_some() => "time not known".to_owned(),
         NextResend::At(at) => format!("in about {}", format_remaining(at.since(now))),
+        NextResend::Unknown => "time not known".to_owned(),
         NextResend::Never => "not by this node".to_owned(),
     };
     page.field("republish", &resend);

@@ -13,12 +13,21 @@
 mod checks;
 mod claims;
 mod evidence;
+mod late;
 mod network;
 mod random;
 
 use network::{Network, Setup};
 
+/// Plays a whole session, and compares its end with a recording that begins there.
 async fn play(setup: Setup, steps: &[impl AsRef<str>]) -> Network {
+    let mut network = begin(setup, steps).await;
+    late::check(&mut network).await;
+    network
+}
+
+/// Plays the first steps of a session.
+async fn begin(setup: Setup, steps: &[impl AsRef<str>]) -> Network {
     let mut network = Network::start(setup).await;
     for step in steps {
         play_checked(&mut network, step.as_ref()).await;

@@ -24,7 +24,7 @@ use crate::common::wait::Deadline;
 
 pub(super) type Peers = BTreeSet<PeerId>;
 /// The error describes a difference.
-type Comparison = Result<(), String>;
+pub(super) type Comparison = Result<(), String>;
 
 pub(super) async fn check_all(network: &mut Network) {
     let worlds: Vec<World> = network.members.values().map(Member::live).collect();
@@ -43,7 +43,7 @@ pub(super) fn draw(world: &World) -> Frame {
     world.draw(160, 48, &Theme::color())
 }
 
-fn list(world: &World, listing: &Listing) -> String {
+pub(super) fn list(world: &World, listing: &Listing) -> String {
     let view = SessionView { state: &world.state, demo: &world.demo, now: world.now, history_start: None };
     report::list(listing, view).expect("the node has this list")
 }
@@ -158,7 +158,9 @@ fn assert_provider_glyphs_agree(world: &World, f6: &Frame, f7: &str) {
     let crossed = marked_leaves(world, f6, "×");
     let is_comparable =
         |peer: &PeerId| !crossed.contains(peer) && world.state.peers.get(peer).is_some_and(|peer| !peer.is_hidden());
-    for glyph in ["▣", "□", "?", "×"] {
+    // Without any evidence, one sentence in F7 stands for all the question marks.
+    let unchecked = (!f7.contains("Not checked. Type")).then_some("?");
+    for glyph in ["▣", "□", "×"].into_iter().chain(unchecked) {
         let [listed, drawn] = [marked_rows(world, f7, glyph), marked_leaves(world, f6, glyph)]
             .map(|peers| peers.into_iter().filter(is_comparable).collect::<Peers>());
         assert!(listed == drawn, "F6 and F7 differ in {glyph}:\n{}\n{f7}", f6.text());
@@ -268,7 +270,7 @@ fn assert_filters_find_rows(world: &World) {
     }
 }
 
-fn compare<T: PartialEq + Debug>(what: &str, shown: &T, expected: &T) -> Comparison {
+pub(super) fn compare<T: PartialEq + Debug>(what: &str, shown: &T, expected: &T) -> Comparison {
     if shown == expected { Ok(()) } else { Err(format!("{what}: {shown:#?} instead of {expected:#?}")) }
 }
 

@@ -4,6 +4,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 
 use super::{
     super::*,
+    begin,
     checks::{draw, typed_queries, with_query},
     network::{Network, Setup},
     play, play_checked,
@@ -38,7 +39,7 @@ fn record_view(network: &Network, member: &str, provider: Option<&str>) -> Strin
 }
 
 async fn play_providers(steps: &[&str]) -> Network {
-    let network = play(Setup::Regular, steps).await;
+    let network = begin(Setup::Regular, steps).await;
     let count = steps.iter().filter(|step| step.contains("provide ")).count();
     network.await_everywhere(|state| state.records.len() == count).await;
     network
@@ -120,7 +121,7 @@ async fn provider_that_has_responded_is_a_holder_in_every_view() {
 async fn copies_proves_an_absence_until_the_next_announcement() {
     let bob =
         ScriptedPeer::start_with_agent("test", |kind, _| ScriptedResponse::Bytes(encode_message(kind, &[]))).await;
-    let mut network = play(Setup::Regular, &["join alice"]).await;
+    let mut network = begin(Setup::Regular, &["join alice"]).await;
     dial(&mut network, &bob).await;
     for (command, glyph, words) in [
         ("provide", "▣", "sent"),
@@ -158,7 +159,7 @@ async fn holder_that_does_not_respond_is_not_checked() {
         _ => ScriptedResponse::Bytes(encode_message(kind, &[])),
     })
     .await;
-    let mut network = play(Setup::Regular, &["join alice", "join bob"]).await;
+    let mut network = begin(Setup::Regular, &["join alice", "join bob"]).await;
     dial(&mut network, &carol).await;
     for step in ["alice: put foo bar", "alice: get foo", "alice: get foo"] {
         play_checked(&mut network, step).await;
@@ -173,7 +174,7 @@ async fn every_response_counts_and_the_oldest_dates_them_all() {
 
     // After their greetings, the nodes do not compare their values again.
     let steps = ["join alice", "alice: put foo bar", "join bob", "await foo", "join carol", "await foo", "later"];
-    let mut network = play(Setup::Regular, &steps).await;
+    let mut network = begin(Setup::Regular, &steps).await;
     play_checked(&mut network, "alice: ask @bob foo").await;
     assert_shows(&query_view(&network, "alice", Pane::Nodes), "min ago on both");
 }
@@ -184,7 +185,7 @@ async fn peer_that_ignores_a_key_is_neither_a_holder_nor_gone() {
         ScriptedResponse::Bytes(if kind == FIND_NODE { encode_message(kind, &[]) } else { Vec::new() })
     })
     .await;
-    let mut network = play(Setup::Regular, &["join alice", "join bob"]).await;
+    let mut network = begin(Setup::Regular, &["join alice", "join bob"]).await;
     dial(&mut network, &js).await;
     for step in ["alice: provide film", "alice: providers film"] {
         play_checked(&mut network, step).await;
@@ -252,4 +253,12 @@ async fn visitors_leave_no_trace_but_their_records() {
     assert_hides(&peers, "carol");
     assert_shows(&query_view(&network, "alice", Pane::Nodes), "and 1 known peer");
     assert_shows(&query_view(&network, "alice", Pane::Queries), "(carol), which left");
+}
+
+#[tokio::test]
+async fn late_recording_does_not_guess_when_a_record_is_republished() {
+    let network = play(Setup::Regular, &["join alice", "join bob", "later", "alice: put foo bar"]).await;
+    let late = network.members["alice"].replayed().expect("the late recording has events");
+    assert_shows(&draw(&late.with_pane(Pane::Records)).text(), "time not known");
+    assert_shows(&record_view(&network, "alice", None), "in about 2");
 }

@@ -10,9 +10,11 @@ use std::{
 };
 
 use kadscope_engine::{
+    command::SessionCommand,
     demo::{self, ChosenIds},
     dht::{Key, Multiaddr, PeerId, Timestamp},
     event::{CommandReply, RecordKind, verdict::OutcomeCode},
+    export::Renderers,
     node::NodeMessage,
     recording::Player,
     replay::ReplayModel,
@@ -320,6 +322,16 @@ impl Member {
         let state = self.session.observed.read(State::clone);
         let demo = self.session.demo.borrow().clone();
         World { state, demo, now: self.session.commands.hub.now(), ..World::real(false) }
+    }
+
+    /// Ends the recording, and starts another, which opens with a snapshot.
+    pub(super) fn restart_recording(&mut self) {
+        let commands = &mut self.session.commands;
+        let renderers = Renderers { document: &|_, _| unreachable!("nothing is exported"), screen: &|_| String::new() };
+        let stop = SessionCommand::Record { file: None, last: None };
+        session::run_file_command(commands, "record off".to_owned(), stop, renderers);
+        self.recording.set_extension("late.jsonl");
+        commands.hub.start_recording(&self.recording, None, None).expect("failed to start the recording");
     }
 
     pub(super) fn replayed(&self) -> Option<World> {

@@ -1,0 +1,133 @@
+//! A recording that begins late shows the same as the node, except for what `events.md` says that a snapshot omits.
+
+use kadscope_engine::{
+    command::Listing,
+    state::{
+        Queries, Records,
+        records::{NextResend, RecordEntry},
+    },
+};
+
+use super::{
+    super::*,
+    checks::{Comparison, compare, list},
+    network::{Member, Network, RETRY_INTERVAL},
+};
+use crate::common::wait::Deadline;
+
+/// The replay reads the times of a snapshot after they have been rounded.
+const TOLERANCE: Duration = Duration::from_millis(10);
+
+pub(super) async fn check(network: &mut Network) {
+    for (name, member) in &mut network.members {
+        member.restart_recording();
+        let deadline = Deadline::start();
+        while let Err(difference) = compare_with_recording(member) {
+            deadline.check(|| format!("the late recording of {name} differs in {difference}"));
+            tokio::time::sleep(RETRY_INTERVAL).await;
+        }
+    }
+}
+
+fn compare_with_recording(member: &Member) -> Comparison {
+    let world = member.live();
+    // Only the session knows the names of stopped demo nodes.
+    let recorded = World { demo: world.demo.clone(), ..member.replayed().ok_or("having no events")? };
+    let live = &world.state;
+    // A new field belongs in the snapshot and is compared here, or `events.md` must say that it is omitted.
+    let State {
+        session,
+        position,
+        id_bits,
+        listen_addresses,
+        lan_address,
+        reachability,
+        swarm_key_fingerprint,
+        name,
+        quorum,
+        peers,
+        address_log,
+        buckets,
+        queries,
+        remote_tables,
+        mdns,
+        paused,
+        requests,
+        records,
+        unsent_records,
+        program,
+        rule_set,
+        // Notices, routing changes and crawls.
+        notices: _,
+        routing_changes: _,
+        turnover: _,
+        peak_table_size: _,
+        crawls: _,
+        // Finished queries and requests, and what they have found.
+        has_bootstrapped: _,
+        newcomer_check_by: _,
+        known_keys: _,
+        typed_keys: _,
+        peer_reports: _,
+        copy_history: _,
+        sightings: _,
+        // These describe the observer instead of the node.
+        wall_clock_anchor: _,
+        snapshot_at: _,
+        observed_since: _,
+        selected_at: _,
+        has_session: _,
+        has_snapshot: _,
+    } = &recorded.state;
+
+    // Only a recording needs the time of day at which its session started.
+    compare("the session", &SessionInfo { started: live.session.started, ..session.clone() }, &live.session)?;
+    compare("the position", &(position, id_bits), &(&live.position, &live.id_bits))?;
+    compare("the listeners", listen_addresses, &live.listen_addresses)?;
+    compare("the LAN address", lan_address, &live.lan_address)?;
+    compare("the reachability", reachability, &live.reachability)?;
+    compare("the swarm key", swarm_key_fingerprint, &live.swarm_key_fingerprint)?;
+    compare("the name", name, &live.name)?;
+    compare("the quorum", quorum, &live.quorum)?;
+    compare("the pause", paused, &live.paused)?;
+    compare("the rules", rule_set, &live.rule_set)?;
+    compare("the external addresses", &program.external_addresses, &live.program.external_addresses)?;
+
+    compare("the peers", &list(&recorded, &Listing::Peers), &list(&world, &Listing::Peers))?;
+    compare("the hidden peers", &peers.including_hidden().count(), &live.peers.including_hidden().count())?;
+    compare("the addresses", &address_log.iter().collect::<BTreeMap<_, _>>(), &live.address_log.iter().collect())?;
+    compare("the buckets", &buckets.iter().collect::<Vec<_>>(), &live.buckets.iter().collect())?;
+    compare("mDNS", &mdns.announcements.keys().collect::<BTreeSet<_>>(), &live.mdns.announcements.keys().collect())?;
+    for read in live.remote_tables.iter() {
+        compare("a peer's table", &remote_tables.get(&read.table.peer).map(|read| &read.table), &Some(&read.table))?;
+    }
+
+    let running = |queries: &Queries| queries.running().map(|query| query.id).collect::<BTreeSet<_>>();
+    compare("the running queries", &running(queries), &running(&live.queries))?;
+    compare("the received requests", &requests.received_count(), &live.requests.received_count())?;
+    compare("the sent requests", &requests.sent_count(), &live.requests.sent_count())?;
+    compare("the unsent records", &unsent_records.iter().collect::<Vec<_>>(), &live.unsent_records.iter().collect())?;
+    compare_records(records, &world)
+}
+
+fn compare_records(records: &Records, live: &World) -> Comparison {
+    let is_close = |a: Timestamp, b: Timestamp| a.max(b).since(a.min(b)) <= TOLERANCE;
+    let facts =
+        |record: &RecordEntry| (record.identity.clone(), record.value.clone(), record.publisher, record.sender());
+    let resend = |records: &Records, record| records.schedule.next_resend(record, &live.state.session, live.now);
+
+    compare("the number of records", &records.len(), &live.state.records.len())?;
+    for ((_, shown), (_, expected)) in records.iter().zip(live.state.records.iter()) {
+        compare("a record", &facts(shown), &facts(expected))?;
+        match (shown.expires_at, expected.expires_at) {
+            (Some(a), Some(b)) if is_close(a, b) || a.max(b) <= live.now => {}
+            (a, b) => compare("an expiry", &a, &b)?,
+        }
+        match (resend(records, shown), resend(&live.state.records, expected)) {
+            (NextResend::Unknown, _) if !live.demo.exists() => {}
+            (NextResend::At(a), NextResend::At(b)) if is_close(a, b) => {}
+            (a, b) => compare("the time of a republish", &a, &b)?,
+        }
+    }
+    Ok(())
+}
