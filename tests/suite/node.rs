@@ -14,6 +14,7 @@ mod hostile_peers;
 mod interop;
 mod ipns;
 mod keep_alive;
+mod kubo;
 mod links;
 pub(super) mod names;
 mod peer_search;

@@ -1,10 +1,6 @@
 //! Tests of the handshake over TCP and WebSocket: private networks, TLS in place of Noise, and peers without Yamux.
 
-use std::{
-    fs,
-    io::{BufRead as _, Write as _},
-    net::TcpStream,
-};
+use std::{fs, io::Write as _, net::TcpStream};
 
 use kadscope_engine::{
     dht::{Failure, NodeEvent, Way},
