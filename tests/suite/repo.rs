@@ -2,4 +2,5 @@
 
 mod docs;
 mod harness;
+mod previous_release;
 mod tidy;
