@@ -155,7 +155,8 @@ pub(super) struct Options {
     #[arg(long, value_name = "DUR", value_parser = parse_duration)]
     #[arg(help_heading = help::KADEMLIA)]
     pub(super) record_ttl: Option<Duration>,
-    /// How often to republish the node's own records. The minimum is 100ms [default: 22h]
+    /// How often to republish the node's own records. The minimum is 100ms [default: 22h for values, 12h for
+    /// provider records]
     #[arg(long, value_name = "DUR", value_parser = parse_duration)]
     #[arg(help_heading = help::KADEMLIA)]
     pub(super) republish: Option<Duration>,
