@@ -175,14 +175,14 @@ fn hint_wordings(scene: &Scene, line: &str, width: usize) -> Option<Vec<String>>
         (_, true) if scene.state.session.mode == Mode::Client => "type a command, e.g. closest greeting".to_owned(),
         (_, true) => return Some(FIRST_COMMANDS.map(str::to_owned).into()),
         (_, false) if scene.ui.is_typing_quit_on_page() => "  Enter quits kadscope; Esc closes this page".to_owned(),
-        (_, false) => match scene.ui.prompt().interpretation() {
-            Some(meaning) => format!("  {meaning}"),
-            None => {
+        (_, false) => {
+            let Some(meaning) = scene.ui.prompt().interpretation() else {
                 let spec = command::command_for_line(line)?;
                 let syntax = format!("  {} {}", spec.name, spec.arguments);
                 return Some(vec![format!("{syntax} · {}", describe_command(spec)), syntax]);
-            }
-        },
+            };
+            format!("  {meaning}")
+        }
     };
     Some(vec![message])
 }

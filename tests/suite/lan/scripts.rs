@@ -18,15 +18,15 @@ fn start(lan: &Lan, host: usize, arguments: &[&str]) -> Process {
 
 #[test]
 fn script_waits_for_an_announced_peer_that_is_slower_than_the_first() {
-    const ATTEMPTS: usize = 10;
+    const MAX_ATTEMPTS: usize = 10;
 
-    for _ in 0..ATTEMPTS {
+    for _ in 0..MAX_ATTEMPTS {
         let Some(lan) = create_lan(2) else { return };
         if let Some(result) = get_from_slow_holder(&lan) {
             return assert_contains(&result.to_string(), "red (found");
         }
     }
-    panic!("in all {ATTEMPTS} runs, the holder took longer than a script waits");
+    panic!("in all {MAX_ATTEMPTS} runs, the holder took longer than a script waits");
 }
 
 /// Returns `None` if the machine was so busy that the script used up the second that it waits.

@@ -261,7 +261,7 @@ fn arrive(world: &mut World, seconds: f64, number: u16, protocol: &str) {
     identify(world, seconds, number, &[protocol]);
 }
 
-fn say_goodbye(world: &mut World, seconds: f64, number: u16) {
+fn apply_goodbye(world: &mut World, seconds: f64, number: u16) {
     identify(world, seconds, number, &[]);
     world.apply(seconds, NodeEvent::Disconnected { peer: id(number), failure: Failure::ClosedThere });
 }
@@ -277,7 +277,7 @@ fn visitors_share_one_line_of_the_log() {
             arrive(&mut world, seconds, number, PROTOCOL);
         }
         for number in visitors {
-            say_goodbye(&mut world, seconds + 0.2, number);
+            apply_goodbye(&mut world, seconds + 0.2, number);
         }
     }
     let log = tall(&world.with_page(Page::Notices)).text();
@@ -292,7 +292,7 @@ fn tree_leaves_out_the_peers_of_other_dhts() {
     for number in 2..=4 {
         arrive(&mut world, 20.0, number, "/team-3/kad/1.0.0");
     }
-    say_goodbye(&mut world, 60.0, 4);
+    apply_goodbye(&mut world, 60.0, 4);
     assert_shows(&tall(&world).pane_text(Pane::Peers), "user2");
     assert_shows(&tall(&world.with_pane(Pane::Nodes)).text(), "Your routing table has the 1 known peer.");
 }

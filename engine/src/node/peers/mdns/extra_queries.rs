@@ -86,12 +86,12 @@ mod tests {
         now += FIRST_DELAY;
         assert_eq!(queries.take_due(now), [lan, bridge]);
 
-        let mut queried = Vec::new();
+        let mut due = Vec::new();
         for _ in 0..10 {
             now += MDNS_QUERY_INTERVAL;
-            queried.extend(queries.take_due(now));
+            due.extend(queries.take_due(now));
             queries.on_query_heard(Ipv4Addr::new(172, 17, 0, 2), now);
         }
-        assert_eq!(queried, [lan, lan]);
+        assert_eq!(due, [lan, lan]);
     }
 }

@@ -16,7 +16,7 @@ use super::{
 use crate::common::wait::Deadline;
 
 /// The replay reads the times of a snapshot after they have been rounded.
-const TOLERANCE: Duration = Duration::from_millis(10);
+const TIME_TOLERANCE: Duration = Duration::from_millis(10);
 
 pub(super) async fn check(network: &mut Network) {
     for (name, member) in &mut network.members {
@@ -111,7 +111,7 @@ fn compare_with_recording(member: &Member) -> Comparison {
 }
 
 fn compare_records(records: &Records, live: &World) -> Comparison {
-    let is_close = |a: Timestamp, b: Timestamp| a.max(b).since(a.min(b)) <= TOLERANCE;
+    let is_close = |a: Timestamp, b: Timestamp| a.max(b).since(a.min(b)) <= TIME_TOLERANCE;
     let facts =
         |record: &RecordEntry| (record.identity.clone(), record.value.clone(), record.publisher, record.sender());
     let resend = |records: &Records, record| records.schedule.next_resend(record, &live.state.session, live.now);
