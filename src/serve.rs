@@ -288,7 +288,8 @@ impl NoticeLogger {
     fn new_notices(&self, state: &State) -> Vec<Notice> {
         let oldest = self.last_logged.as_ref().map_or(0, |last| last.number);
         let recent = state.notices.newest_first().take_while(|notice| notice.number >= oldest);
-        let mut notices: Vec<_> = recent.filter(|notice| self.is_new(notice)).cloned().collect();
+        let candidates = recent.chain(state.notices.withdrawn().rev());
+        let mut notices: Vec<_> = candidates.filter(|notice| self.is_new(notice)).cloned().collect();
         notices.reverse();
         notices
     }
@@ -345,6 +346,27 @@ mod tests {
                 assert_eq!(lines, [kind.text()]);
                 logger.mark_logged(notices);
             }
+        }
+    }
+
+    #[test]
+    fn visitor_is_logged_although_the_screen_has_already_dropped_it() {
+        let mut state = State::new(SessionInfo::new(PeerId::random()));
+        let mut logger = NoticeLogger::default();
+        for peer in [(); 3].map(|()| PeerId::random()) {
+            let visit = [
+                NoticeKind::PeerDiscovered((peer, None)),
+                NoticeKind::PeersLost { peers: vec![(peer, None)], failure: Failure::Refused },
+            ];
+            for kind in visit.clone() {
+                state.notices.add(kind, Timestamp::default());
+            }
+            state.notices.forget_visit(peer);
+
+            let notices = logger.new_notices(&state);
+            let lines: Vec<String> = notices.iter().flat_map(|notice| logger.format_lines(notice)).collect();
+            assert_eq!(lines, visit.map(|kind| kind.text()));
+            logger.mark_logged(notices);
         }
     }
 

@@ -229,6 +229,8 @@ impl NoticeKind {
 pub struct Notices {
     /// The notices, oldest first.
     entries: VecDeque<Notice>,
+    /// The discoveries of visitors, oldest first. The screen omits them, but a log may not have read them yet.
+    withdrawn: VecDeque<Notice>,
     next_number: u64,
     /// The IDs of presenter commands that have not returned a result yet.
     presenter_commands: VecDeque<CommandId>,
@@ -342,8 +344,15 @@ impl Notices {
     }
 
     /// Withdraws the discovery of a peer that was only a visitor.
-    pub(super) fn forget_visit(&mut self, peer: PeerId) {
-        self.entries.retain(|notice| !matches!(notice.kind, NoticeKind::PeerDiscovered((found, _)) if found == peer));
+    pub fn forget_visit(&mut self, peer: PeerId) {
+        let is_discovery = |notice: &Notice| matches!(notice.kind, NoticeKind::PeerDiscovered((id, _)) if id == peer);
+        while let Some(notice) = self.entries.iter().position(is_discovery).and_then(|at| self.entries.remove(at)) {
+            push_bounded(&mut self.withdrawn, notice, MAX_NOTICES);
+        }
+    }
+
+    pub fn withdrawn(&self) -> impl DoubleEndedIterator<Item = &Notice> {
+        self.withdrawn.iter()
     }
 
     /// Replaces the verdict in the latest notice about a query, provided that the notice is recent.
