@@ -13,10 +13,8 @@ use crate::{
     dht::{Direction, Failure, Key, PeerId, Reply, RpcKind, Timestamp, is_unsafe_char},
     recording::line::VERSION,
     state::{
-        DemoNetwork, FoundValue, Lookup, Peer, Query, RequestLog, State,
-        queries::lookup::LookupPeer,
-        records::{NextResend, RecordEntry},
-        requests::mean,
+        DemoNetwork, FoundValue, Lookup, Peer, Query, RequestLog, State, queries::lookup::LookupPeer,
+        records::RecordEntry, requests::mean,
     },
 };
 pub use crawl::escape_formulas;
@@ -197,10 +195,8 @@ fn peer_json(peer: &Peer, state: &State, demo: &DemoNetwork) -> Value {
 }
 
 fn record_json(record: &RecordEntry, state: &State, now: Timestamp) -> Value {
-    let next_republish = match state.records.schedule.next_resend(record, &state.session, now) {
-        NextResend::At(at) => Some(to_seconds(at)),
-        NextResend::Unknown | NextResend::Never => None,
-    };
+    // To programs, `null` means never, so it cannot stand for an unknown time.
+    let next_republish = state.records.schedule.estimate(record, &state.session, now).map(to_seconds);
     json!({
         "key": &record.identity.key,
         "provider": record.identity.provider().as_ref().map(peer_id_string),

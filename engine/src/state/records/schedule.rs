@@ -53,13 +53,20 @@ impl ResendSchedule {
         }
     }
 
-    /// Returns when a record will be resent. If the record expires first, kad drops it instead.
+    /// Returns when a record will be resent.
     pub fn next_resend(&self, record: &RecordEntry, session: &SessionInfo, now: Timestamp) -> NextResend {
-        match self.next_run_for(record, session, now) {
-            Some(_) if runs_upkeep(session) && record.last_arrived_at().is_none() => NextResend::Unknown,
-            Some(run) if record.expires_at.is_none_or(|expiry| expiry > run) => NextResend::At(run),
-            _ => NextResend::Never,
+        let lacks_arrival = runs_upkeep(session) && record.last_arrived_at().is_none();
+        if lacks_arrival && self.next_run_for(record, session, now).is_some() {
+            return NextResend::Unknown;
         }
+        self.estimate(record, session, now).map_or(NextResend::Never, NextResend::At)
+    }
+
+    /// Like [`Self::next_resend`], but takes the start of the node for an unknown arrival.
+    ///
+    /// If the record expires first, kad drops it instead.
+    pub fn estimate(&self, record: &RecordEntry, session: &SessionInfo, now: Timestamp) -> Option<Timestamp> {
+        self.next_run_for(record, session, now).filter(|run| record.expires_at.is_none_or(|expiry| expiry > *run))
     }
 
     /// Returns the time of the next job run that would send a record, ignoring its expiry.
