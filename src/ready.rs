@@ -91,7 +91,10 @@ impl Readiness {
         let problem = match contact {
             None | Some(Contact::Met) => return,
             Some(Contact::Unusable) => {
-                format!("can be queried with {}", observed.read(|state| escape(&state.session.protocol).into_owned()))
+                format!(
+                    "is a usable server for {}",
+                    observed.read(|state| escape(&state.session.protocol).into_owned())
+                )
             }
             _ if !has_timed_out => "was reached".to_owned(),
             _ => {

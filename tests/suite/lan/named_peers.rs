@@ -78,7 +78,7 @@ fn peer_that_cannot_be_used_is_reported_without_a_wait() {
     let _server = start_server(&lan, &["--protocol", "/other/kad/1.0.0"]);
     for options in [&["--peer", SERVER][..], &["--peer", SCRIPT, "--listen", SCRIPT]] {
         let output = run_put(&lan, &[options, &["--ready", "1h"]].concat());
-        assert_contains(&stderr_text(&output), "no --peer can be queried with /ipfs/kad/1.0.0");
+        assert_contains(&stderr_text(&output), "no --peer is a usable server for /ipfs/kad/1.0.0");
     }
 }
 
