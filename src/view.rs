@@ -98,6 +98,7 @@ fn arrange(canvas: &mut Canvas, window: Rect, scene: &Scene) -> Areas {
     let is_wide_and_low = layout::is_wide_and_low(window) && !scene.ui.is_presenting();
     canvas.drawn.has_tabs = !layout::shows_all_panes(window) && !is_wide_and_low;
     canvas.has_columns = is_wide_and_low && (!is_body_covered(scene.ui) || is_page_a_picture(scene));
+    canvas.is_cramped = canvas.has_columns || canvas.drawn.has_tabs && !scene.ui.is_presenting();
     if canvas.has_columns {
         let card = card::height_in_column(scene, layout::side_width(window));
         return Areas::columns(window, Heights { header, card, notice: 0 }, card::has_caption(scene));
@@ -106,7 +107,8 @@ fn arrange(canvas: &mut Canvas, window: Rect, scene: &Scene) -> Areas {
     let is_picture = picture::enlarged_pane(scene, window).is_some() && layout::shows_all_panes(window);
     let card = card::height(scene, window);
     if is_wide_and_low && scene.ui.pane().is_full_screen() && scene.ui.top_page().is_none() {
-        return Areas::for_full_screen_pane(window, Heights { header, card, notice: 0 });
+        let notice = notices::height_below_picture(scene, window.width.saturating_sub(2));
+        return Areas::for_full_screen_pane(window, Heights { header, card, notice });
     }
     let divide = |notice| {
         let heights = Heights { header, card, notice };
@@ -169,15 +171,14 @@ fn draw_main_screen(canvas: &mut Canvas, window: Rect, scene: &Scene) {
     }
 }
 
-/// Draws what the caption in the left column is about, and says so if a few more rows would show all of it.
+/// Draws what the caption in the left column is about, and says so if it does not fit.
 fn draw_picture(canvas: &mut Canvas, area: Rect, scene: &Scene) {
     match scene.ui.top_page() {
         Some(page) => pages::draw(canvas, area, scene, page),
         None => panes::draw_spotlight(canvas, area, scene),
     }
-    let needed = canvas.frame.area().height.saturating_add(canvas.missing_rows);
-    if canvas.missing_rows > 0 && needed < layout::MIN_SIZE_FOR_ALL_PANES.height {
-        let warning = format!("The picture needs {needed} rows. Make the window taller.");
+    if canvas.lacks_rows {
+        let warning = "The picture needs more rows. Make the window taller.";
         let rule = Span::styled("─".repeat(area.width.into()), scene.theme.frame);
         canvas.print(padded(area), area.x + 1, area.bottom() - 1, &[rule]);
         print_on_border(canvas, area, area.x + 1, area.bottom() - 1, vec![Span::styled(warning, scene.theme.active)]);

@@ -78,10 +78,10 @@ fn is_described_by_caption(scene: &Scene, query: &Query) -> bool {
 /// Draws only the diagram, and returns its legend.
 pub(crate) fn draw_diagram(canvas: &mut Canvas, area: Rect, scene: &Scene, query: &Query) -> Legend {
     let Some(lookup) = query.lookup() else { return Legend::default() };
-    let essential = if canvas.has_columns { essential_height(scene, query, lookup) } else { 0 };
+    let essential = if canvas.is_cramped { essential_height(scene, query, lookup) } else { 0 };
     let has_titles =
         area.height >= essential || area.height >= MIN_HEIGHT_TO_KEEP_TITLES && area.height + 1 < essential;
-    canvas.missing_rows = essential.saturating_sub(area.height + 1);
+    canvas.lacks_rows = essential > area.height + 1;
 
     let (titles, body) = split_top(area, has_titles.into());
     let diagram = Diagram::new(scene, query, lookup, Size::new(area.width, area.height + u16::from(!has_titles)));
@@ -113,7 +113,7 @@ fn draw_sentences(canvas: &mut Canvas, area: Rect, scene: &Scene, query: &Query,
         (area.height / 4).max(unused).clamp(MIN_SENTENCE_LINES, RESERVED_SENTENCE_LINES)
     };
     let max_lines =
-        spare_lines(scene, query, lookup, area, canvas.has_columns).map_or(max_lines, |spare| spare.min(max_lines));
+        spare_lines(scene, query, lookup, area, canvas.is_cramped).map_or(max_lines, |spare| spare.min(max_lines));
     let lines = sentence_lines(scene, query, lookup, padded(area).width, max_lines);
     let height = to_u16(lines.len()).max(max_lines.min(RESERVED_SENTENCE_LINES));
     let (top, rest) = split_top(area, height);
@@ -123,10 +123,10 @@ fn draw_sentences(canvas: &mut Canvas, area: Rect, scene: &Scene, query: &Query,
 
 /// Returns the lines that the sentences may take if they give way to the holders and the path.
 ///
-/// Those of a successful query do if that makes enough room. In two columns, only the first sentence always stays.
-fn spare_lines(scene: &Scene, query: &Query, lookup: &Lookup, area: Rect, has_columns: bool) -> Option<u16> {
+/// Those of a successful query do if that makes enough room. In a small window, only the first sentence always stays.
+fn spare_lines(scene: &Scene, query: &Query, lookup: &Lookup, area: Rect, is_cramped: bool) -> Option<u16> {
     let spare = || area.height.saturating_sub(essential_height(scene, query, lookup));
-    match (narration::brief_result(scene, query), has_columns) {
+    match (narration::brief_result(scene, query), is_cramped) {
         (None, false) => None,
         (Some(_), false) => Some(spare()).filter(|spare| *spare > 0),
         (Some(_), true) => Some(spare().max(1)),

@@ -145,7 +145,7 @@ pub(crate) fn draw_contents(canvas: &mut Canvas, area: Rect, scene: &Scene) -> (
 
 /// Draws the queries, the incoming requests, and a divider that counts the hidden ones. Returns the area below them.
 fn draw_lists(canvas: &mut Canvas, area: Rect, scene: &Scene, followed: Option<&Query>) -> Rect {
-    let heights = ListHeights::new(scene, area, followed, canvas.has_columns);
+    let heights = ListHeights::new(scene, area, followed, canvas.is_cramped);
     let visible = visible_queries(scene, followed, heights.queries);
     let rest = draw_list(canvas, area, scene, &visible, followed);
     let rest = incoming::draw(canvas, rest, scene, heights.incoming);

@@ -50,10 +50,12 @@ pub(crate) struct Canvas<'a, 'b> {
     pub(crate) drawn: FrameInfo,
     /// The rows of the panes that a longer caption or result would take away.
     pub(crate) borrowed_rows: u16,
-    /// Whether the screen has the two columns of a wide, low window, where every row counts.
+    /// Whether the screen has the two columns of a wide, low window.
     pub(crate) has_columns: bool,
-    /// The rows that the picture lacks to show all that matters.
-    pub(crate) missing_rows: u16,
+    /// Whether the window is so small that sentences and titles give way to the peers of a lookup.
+    pub(crate) is_cramped: bool,
+    /// Whether the picture has too few rows to show all that matters.
+    pub(crate) lacks_rows: bool,
     /// The meaning of each glyph that has been drawn, with the area of its pane. `?` lists them.
     pub(crate) glyphs: Vec<(Rect, LegendEntry)>,
 }
@@ -65,7 +67,8 @@ impl<'a, 'b> Canvas<'a, 'b> {
             drawn: FrameInfo::default(),
             borrowed_rows: 0,
             has_columns: false,
-            missing_rows: 0,
+            is_cramped: false,
+            lacks_rows: false,
             glyphs: Vec::new(),
         }
     }

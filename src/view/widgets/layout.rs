@@ -125,7 +125,7 @@ impl Areas {
     /// Gives the whole width of a wide, low window to a pane that needs no tab, because the header has its key.
     pub(crate) fn for_full_screen_pane(window: Rect, heights: Heights) -> Self {
         let (rest, footer) = split_top(window, window.height - 1);
-        Self { footer, ..Self::for_picture(rest, Heights { notice: 1, ..heights }) }
+        Self { footer, ..Self::for_picture(rest, Heights { notice: heights.notice.max(1), ..heights }) }
     }
 
     fn large(window: Rect, heights: Heights) -> Self {

@@ -58,7 +58,8 @@ fn draw_known_peers(canvas: &mut Canvas, area: Rect, scene: &Scene) {
 
     let has_nodes = !state.peers.is_empty() || ui.sort_target(state).is_some();
     if !has_nodes || !map::fits(padded(inside)) {
-        frame::draw_message(canvas, inside, Style::new(), no_crawl_message(scene));
+        let message = if has_nodes { "The tree needs a larger window." } else { no_crawl_message(scene) };
+        frame::draw_message(canvas, inside, Style::new(), message);
         return;
     }
     let mut legend = map::draw_network(canvas, padded(inside), scene);

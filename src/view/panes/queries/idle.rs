@@ -194,7 +194,7 @@ fn draw_detail(canvas: &mut Canvas, area: Rect, scene: &Scene, detail: Detail) -
         lines.retain(|line| !line.spans.is_empty());
     }
     if lines.len() > height {
-        canvas.missing_rows = to_u16(lines.len() - height);
+        canvas.lacks_rows = true;
         let hidden = lines.split_off(height.saturating_sub(1)).len();
         lines.push(Line::styled(format!("… {} in a taller window", pluralize(hidden, "more line")), scene.theme.quiet));
     }
@@ -221,6 +221,7 @@ fn draw_distance_table(canvas: &mut Canvas, area: Rect, scene: &Scene, ids: IdSp
     let height = usize::from(area.height.saturating_sub(1)).max(1);
     let capacity = height * ((usize::from(area.width) + COLUMN_GAP) / column_width).max(1);
     if rows.len() > capacity {
+        canvas.lacks_rows = true;
         let hidden = rows.split_off(capacity - 1).len();
         rows.push(Line::styled(format!("… {hidden} more"), theme.quiet));
     }

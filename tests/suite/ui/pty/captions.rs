@@ -59,6 +59,13 @@ fn low_window_says_how_many_rows_the_tour_needs() {
     session.terminate();
 }
 
+#[test]
+fn picture_beside_a_caption_says_if_it_does_not_fit() {
+    let session = Terminal::start_with_size(pty_size(12, 110), KADSCOPE_BIN, &["learn", "distance"], &[]);
+    session.wait_for("The picture needs more rows.");
+    session.terminate();
+}
+
 mod slow {
     use std::{fs, thread};
 

@@ -89,3 +89,16 @@ fn typed_query_brings_up_its_tab_unless_one_was_chosen() {
     assert_eq!(pane_after_get(73, |world| world.after(Action::ShowView(1))), Pane::Peers);
     assert_eq!(pane_after_get(147, |world| world), Pane::Peers);
 }
+
+#[test]
+fn result_below_a_full_screen_pane_can_take_two_lines() {
+    let mut world = panes::lan(1..=2).with_pane(Pane::Records);
+    let answer = CommandReply::failed(format!("{}advice", "word ".repeat(40)));
+    world.apply(80.0, Event::CommandFinished { command_id: CommandId(1), answer });
+    assert_shows(&panel(&world).text(), "advice");
+}
+
+#[test]
+fn tree_that_does_not_fit_asks_for_room_instead_of_a_crawl() {
+    assert_shows(&panes::lan(1..=2).with_pane(Pane::Nodes).screen(110, 12), "The tree needs a larger window.");
+}
