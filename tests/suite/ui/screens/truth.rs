@@ -71,6 +71,12 @@ async fn peers_are_forgotten_and_leave() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 1)]
+async fn newcomer_stays_unchecked_when_a_provider_record_expires() {
+    let steps = ["join alice", "join bob", "alice: provide foo", "bob: providers foo", "join carol", "later"];
+    play(Setup::Expiring, &steps).await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 1)]
 async fn demo_loses_a_holder() {
     let steps = ["demo: put foo one", "demo: kill holders:1", "demo: be holders:1", "demo: put foo two"];
     play(Setup::Demo, &steps).await;
