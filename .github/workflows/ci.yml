@@ -22,6 +22,7 @@ jobs:
     steps:
       - uses: actions/checkout@v7
       - run: rustup toolchain install "$RUSTUP_TOOLCHAIN" --profile minimal --component clippy --component rustfmt
+      - uses: Swatinem/rust-cache@v2
       - run: .ci/lint
 
   test:
@@ -30,11 +31,13 @@ jobs:
       matrix:
         os: [ubuntu-latest, macos-latest]
     runs-on: ${{ matrix.os }}
-    timeout-minutes: 60
+    # This is three times what the script takes on two cores without a cache.
+    timeout-minutes: 120
     steps:
       - uses: actions/checkout@v7
       - run: rustup toolchain install stable --profile minimal
       - run: rustup default stable
+      - uses: Swatinem/rust-cache@v2
       - run: .ci/test
 
   # This job leaves out the slow tests, and those that need a pseudo-terminal, signals or Unix sockets.
@@ -45,6 +48,7 @@ jobs:
       - uses: actions/checkout@v7
       - run: rustup toolchain install stable --profile minimal
       - run: rustup default stable
+      - uses: Swatinem/rust-cache@v2
       - run: cargo test --locked
 
   # The `rust-version` of Cargo.toml.
@@ -54,4 +58,6 @@ jobs:
     steps:
       - uses: actions/checkout@v7
       - run: rustup toolchain install 1.88 --profile minimal
-      - run: cargo +1.88 check --locked
+      - run: rustup default 1.88
+      - uses: Swatinem/rust-cache@v2
+      - run: cargo check --locked

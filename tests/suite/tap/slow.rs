@@ -17,7 +17,7 @@ fn cargo(subcommand: &str, version: &str) -> Command {
 #[ignore = "builds libp2p twice: cargo test -- --ignored slow::"]
 fn program_with_an_older_libp2p_is_seen_completely() {
     let dir = temp_dir();
-    // The two versions have most dependencies in common, so they share a target directory.
+    // The two versions have most dependencies in common, so they share a target directory. `.ci/test` fills it first.
     let target_dir = Path::new(env!("CARGO_TARGET_TMPDIR")).join("versions");
 
     for version in ["libp2p-0.55", "libp2p-0.56"] {
@@ -30,6 +30,7 @@ fn program_with_an_older_libp2p_is_seen_completely() {
         let requester_file = dir.path().join(format!("{version}-requester"));
         let responder_file = dir.path().join(format!("{version}-responder"));
         let output = cargo("run", version)
+            // If there is anything left to build, the tests beside this one must not be starved.
             .args(["--jobs=1", "--target-dir"])
             .arg(&target_dir)
             .arg("--")

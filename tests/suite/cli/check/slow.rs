@@ -1,4 +1,6 @@
 //! Runs `kadscope check` on thousands of lookups, of simulated nodes and of real ones.
+//!
+//! Only a fifth of each sweep runs, unless `KADSCOPE_FULL_SWEEPS` is set, as it is by `.ci/check-release`.
 
 use std::io::{self, Write as _};
 
@@ -13,32 +15,42 @@ use crate::common::{
     process::{RunToEnd as _, command_args, kadscope},
 };
 
-const SEED_COUNT: u64 = 20;
+const SEED_COUNT: usize = 20;
 /// A mistake may happen to have no effect in one file.
-const MIN_CAUGHT: usize = 19;
+const MAX_MISSED: usize = 1;
+
+/// Returns how much of a full sweep's `count` is run.
+fn share(count: usize) -> usize {
+    if std::env::var_os("KADSCOPE_FULL_SWEEPS").is_some() { count } else { count / 5 }
+}
+
+fn seeds() -> impl Iterator<Item = u64> {
+    (0..).take(share(SEED_COUNT))
+}
 
 #[test]
 #[ignore = "slow: a thousand files"]
 fn no_correct_simulated_node_is_accused() {
-    let checked: usize = Scenario::all().into_iter().map(|scenario| scenario.check_correct_nodes(0..SEED_COUNT)).sum();
+    let checked: usize = Scenario::all().into_iter().map(|scenario| scenario.check_correct_nodes(seeds())).sum();
 
-    assert_eq!(checked, 960);
+    assert_eq!(checked, share(960));
 }
 
 #[test]
 #[ignore = "slow: a thousand files"]
 fn mistakes_of_simulated_nodes_are_caught() {
+    let file_count = share(SEED_COUNT);
     let mut report = Vec::new();
     let mut fewest_caught = usize::MAX;
     for scenario in Scenario::all() {
-        for Detection { mistake, caught } in scenario.check_faulty_nodes(0..SEED_COUNT) {
-            report.push(format!("{scenario:?}: {mistake:?} was caught in {caught} of {SEED_COUNT} files"));
+        for Detection { mistake, caught } in scenario.check_faulty_nodes(seeds()) {
+            report.push(format!("{scenario:?}: {mistake:?} was caught in {caught} of {file_count} files"));
             fewest_caught = fewest_caught.min(caught);
         }
     }
 
     let report = report.join("\n");
-    assert!(fewest_caught >= MIN_CAUGHT, "{report}");
+    assert!(fewest_caught >= file_count - MAX_MISSED, "{report}");
     writeln!(io::stderr(), "{report}").expect("failed to print the report");
 }
 
@@ -97,9 +109,9 @@ fn lookups_in_demo_networks_follow_the_rules() {
         ("--demo 100 --seed 9", Some("kill random:50"), 40),
         ("--demo 100 --k 4 --seed 10", Some("kill --silent random:40"), 5),
     ] {
-        checked += record_and_check(args, setup_command, lookup_count);
+        checked += record_and_check(args, setup_command, share(lookup_count));
     }
 
-    assert!(checked >= 1_000, "only {checked} lookups were checked");
+    assert!(checked >= share(1_000), "only {checked} lookups were checked");
     writeln!(io::stderr(), "{checked} lookups follow the rules").expect("failed to print the report");
 }

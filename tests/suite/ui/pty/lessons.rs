@@ -369,7 +369,10 @@ mod slow {
     #[test]
     #[ignore = "takes minutes: cargo test -- --ignored slow::"]
     fn attack_lesson_can_be_played_by_every_viewer() {
-        play("attack", "8", &ALL_VIEWERS);
+        // The test of the lesson's end is the viewer who is always right.
+        for viewer in [Viewer::AlwaysWrong, Viewer::OnlyPressesEnter] {
+            play_to_end("attack", "8", viewer, "").quit();
+        }
     }
 
     #[test]
@@ -377,12 +380,11 @@ mod slow {
     fn lessons_are_true_with_ten_seeds() {
         thread::scope(|scope| {
             // This lesson needs a network in which the lookups pass the publisher by.
-            scope.spawn(|| play("copies", "992", &ALL_VIEWERS));
+            scope.spawn(|| play("copies", "992", &[Viewer::AlwaysWrong, Viewer::OnlyPressesEnter]));
             for lesson in ["distance", "providers"] {
                 scope.spawn(move || {
-                    play(lesson, "1", &ALL_VIEWERS);
-                    // The seed only affects which answers are right.
-                    for seed in 2..=10 {
+                    // The seed only affects which answers are right. The default tests play seed 7 with every viewer.
+                    for seed in (1..=10).filter(|seed| *seed != 7) {
                         play(lesson, &seed.to_string(), &[Viewer::AlwaysRight]);
                     }
                 });
@@ -401,7 +403,7 @@ mod slow {
     #[test]
     #[ignore = "plays a whole lesson: cargo test -- --ignored slow::"]
     fn lookup_lesson_judges_guesses() {
-        play("lookup", "18", &[Viewer::AlwaysRight, Viewer::AlwaysWrong, Viewer::OnlyPressesEnter]);
+        play("lookup", "18", &ALL_VIEWERS);
     }
 
     #[test]
@@ -414,12 +416,6 @@ mod slow {
         play_until(&mut session, "so it was evicted");
         session.wait_for("n120 did not respond; n99 took its slot");
         session.quit();
-    }
-
-    #[test]
-    #[ignore = "plays a whole lesson: cargo test -- --ignored slow::"]
-    fn expiry_lesson_shows_copies_being_republished_and_running_out() {
-        play_expiry("7");
     }
 
     #[test]

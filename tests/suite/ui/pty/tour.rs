@@ -220,7 +220,8 @@ mod slow {
     #[test]
     #[ignore = "takes minutes: cargo test -- --ignored slow::"]
     fn tour_is_complete_with_ten_seeds() {
-        for seed in 1..=10 {
+        // A default test plays seed 7.
+        for seed in (1..=10).filter(|seed| *seed != 7) {
             super::assert_tour_is_complete("200", &seed.to_string());
         }
     }
