@@ -335,7 +335,7 @@ fn key_action(key: &KeyEvent, ui: &Ui) -> Option<Action> {
     if let Some(action) = bound_action(key, ui) {
         return Some(action);
     }
-    match normalize_key(key) {
+    match normalize_key(key, Platform::CURRENT) {
         (KeyCode::Char(character), KeyModifiers::NONE) => Some(Action::Edit(InputRequest::InsertChar(character))),
         _ => None,
     }
@@ -343,7 +343,7 @@ fn key_action(key: &KeyEvent, ui: &Ui) -> Option<Action> {
 
 /// Returns the action that a key is currently bound to.
 fn bound_action(key: &KeyEvent, ui: &Ui) -> Option<Action> {
-    let pressed = normalize_key(key);
+    let pressed = normalize_key(key, Platform::CURRENT);
     active_bindings(ui)
         .flat_map(|binding| binding.chords)
         .find(|(code, modifiers, _)| (*code, *modifiers) == pressed)
@@ -354,14 +354,27 @@ fn active_bindings(ui: &Ui) -> impl Iterator<Item = &'static Binding> {
     BINDINGS.iter().filter(|binding| active_scopes(ui).contains(&binding.scope) && binding.condition.is_met(ui))
 }
 
+/// The systems that report keys differently.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Platform {
+    Unix,
+    Windows,
+}
+
+impl Platform {
+    const CURRENT: Self = if cfg!(windows) { Self::Windows } else { Self::Unix };
+}
+
 /// Normalizes a key to the form used in [`BINDINGS`]. Terminals differ in whether they report Shift along with the
 /// shifted key.
-fn normalize_key(key: &KeyEvent) -> (KeyCode, KeyModifiers) {
+fn normalize_key(key: &KeyEvent, platform: Platform) -> (KeyCode, KeyModifiers) {
     let without_shift = key.modifiers - KeyModifiers::SHIFT;
     match key.code {
         KeyCode::Char(_) if without_shift.is_empty() => (key.code, without_shift),
         // Windows reports AltGr as Ctrl and Alt, along with the character that it has produced.
-        KeyCode::Char(_) if cfg!(windows) && without_shift == KeyModifiers::CONTROL | KeyModifiers::ALT => {
+        KeyCode::Char(_)
+            if platform == Platform::Windows && without_shift == KeyModifiers::CONTROL | KeyModifiers::ALT =>
+        {
             (key.code, KeyModifiers::NONE)
         }
         KeyCode::Char(character) => (KeyCode::Char(character.to_ascii_lowercase()), without_shift),

@@ -161,7 +161,7 @@ fn no_key_is_bound_twice_at_once() {
         for (code, held, _) in active_bindings(&ui).flat_map(|binding| binding.chords) {
             assert!(seen.insert((code, held)), "{code:?} {held:?} in {:?}", active_scopes(&ui));
             assert_eq!(
-                normalize_key(&KeyEvent::new(*code, *held)),
+                normalize_key(&KeyEvent::new(*code, *held), Platform::CURRENT),
                 (*code, *held),
                 "terminals report this key differently"
             );
@@ -408,10 +408,11 @@ fn line_feed_runs_only_a_line_with_text() {
 
 #[test]
 fn alt_gr_on_windows_is_the_character_that_it_produces() {
-    let ui = Ui::default();
-    for key in ['?', '@', 'Ą'].map(KeyCode::Char) {
-        let expected = if cfg!(windows) { press(key, KeyModifiers::NONE, &ui) } else { None };
-        assert_eq!(press(key, KeyModifiers::CONTROL | KeyModifiers::ALT, &ui), expected, "{key}");
+    let ctrl_alt = KeyModifiers::CONTROL | KeyModifiers::ALT;
+    for code in ['?', '@', 'Ą'].map(KeyCode::Char) {
+        let key = KeyEvent::new(code, ctrl_alt);
+        assert_eq!(normalize_key(&key, Platform::Windows), (code, KeyModifiers::NONE));
+        assert_eq!(normalize_key(&key, Platform::Unix), (code, ctrl_alt));
     }
 }
 

@@ -32,27 +32,49 @@ fn read_str(line: &str) -> Result<DecodedLine, DecodeError> {
     decode_line(line.as_bytes())
 }
 
-/// Encodes every sample event. Messages for users are replaced with `…`, because their wording may change.
-fn encode_all_events() -> String {
-    let mut encoder = Encoder::default();
-    let mut written = String::new();
-    let mut previous = None;
-    let at = Timestamp::default();
-    for (event, derived) in samples::sample_events() {
-        written.push_str(std::str::from_utf8(encoder.encode(at, &event, &derived)).expect("valid UTF-8"));
-        if let Some(result) = samples::result_after(&event, &derived, previous.as_ref()) {
-            written.push_str(std::str::from_utf8(encoder.encode_result(at, &result)).expect("valid UTF-8"));
-        }
-        previous = Some(event);
-    }
-
+/// Encodes every sample. Returns each line with its event, or with `None` if the line is derived from other events.
+///
+/// Messages for users are replaced with `…`, because their wording may change.
+fn encode_samples() -> Vec<(String, Option<Event>)> {
     let mut sentences: Vec<_> = Failure::samples().iter().map(ToString::to_string).collect();
     sentences.extend(Warning::samples().iter().map(ToString::to_string));
     sentences.push(samples::refused_result().text.into());
-    for sentence in sentences.iter().filter(|sentence| *sentence != FREE_TEXT) {
-        written = written.replace(&serde_json::to_string(sentence).expect("a string can be serialized"), "\"…\"");
+    let to_text = |bytes: &[u8]| {
+        let mut line = std::str::from_utf8(bytes).expect("valid UTF-8").to_owned();
+        for sentence in sentences.iter().filter(|sentence| *sentence != FREE_TEXT) {
+            line = line.replace(&serde_json::to_string(sentence).expect("a string can be serialized"), "\"…\"");
+        }
+        line
+    };
+
+    let mut encoder = Encoder::default();
+    let mut lines = Vec::new();
+    let mut previous = None;
+    let at = Timestamp::default();
+    for (event, derived) in samples::sample_events() {
+        lines.push((to_text(encoder.encode(at, &event, &derived)), Some(without_messages(event.clone()))));
+        if let Some(result) = samples::result_after(&event, &derived, previous.as_ref()) {
+            lines.push((to_text(encoder.encode_result(at, &result)), None));
+        }
+        previous = Some(event);
     }
-    written
+    lines
+}
+
+fn without_messages(event: Event) -> Event {
+    match event {
+        Event::Notice { warning } if warning != Warning::Recorded(FREE_TEXT.to_owned()) => {
+            Event::Notice { warning: Warning::Recorded("…".to_owned()) }
+        }
+        Event::CommandFinished { command_id, answer: CommandReply { failure: Some(_), .. } } => {
+            Event::CommandFinished { command_id, answer: CommandReply::failed("…") }
+        }
+        event => event,
+    }
+}
+
+fn encode_all_events() -> String {
+    encode_samples().into_iter().map(|(line, _)| line).collect()
 }
 
 fn without_time(line: &str) -> &str {
@@ -90,25 +112,13 @@ fn events_are_written_as_golden_lines() {
 
 #[test]
 fn golden_lines_are_read_as_their_events() {
-    let mut decoded = Vec::new();
-    for line in GOLDEN.lines() {
+    for (written, sample) in encode_samples() {
+        let text = without_time(written.trim_end());
+        let line = GOLDEN.lines().find(|line| without_time(line) == text).expect(text);
         match read_str(line).expect(line) {
-            DecodedLine::Event(_, event) => decoded.push(event),
-            other => assert_eq!(other, DecodedLine::Derived, "{line}"),
+            DecodedLine::Event(_, event) => assert_eq!(Some(event), sample, "{line}"),
+            other => assert_eq!((other, sample), (DecodedLine::Derived, None), "{line}"),
         }
-    }
-
-    for (event, _) in samples::sample_events() {
-        let event = match event {
-            Event::Notice { warning } if warning != Warning::Recorded(FREE_TEXT.to_owned()) => {
-                Event::Notice { warning: Warning::Recorded("…".to_owned()) }
-            }
-            Event::CommandFinished { command_id, answer: CommandReply { failure: Some(_), .. } } => {
-                Event::CommandFinished { command_id, answer: CommandReply::failed("…") }
-            }
-            event => event,
-        };
-        assert!(decoded.contains(&event), "no line is read as {event:?}");
     }
 }
 

@@ -2,6 +2,7 @@
 
 use kadscope_engine::{
     command::Listing,
+    event::NodeIndex,
     state::{
         Queries, Records,
         records::{NextResend, RecordEntry},
@@ -31,8 +32,9 @@ pub(super) async fn check(network: &mut Network) {
 
 fn compare_with_recording(member: &Member) -> Comparison {
     let world = member.live();
-    // Only the session knows the names of stopped demo nodes.
-    let recorded = World { demo: world.demo.clone(), ..member.replayed().ok_or("having no events")? };
+    let mut recorded = member.replayed().ok_or("having no events")?;
+    add_stopped_nodes(&mut recorded.demo, &world.demo);
+    compare_demos(&recorded.demo, &world.demo)?;
     let live = &world.state;
     // A new field belongs in the snapshot and is compared here, or `events.md` must say that it is omitted.
     let State {
@@ -108,6 +110,30 @@ fn compare_with_recording(member: &Member) -> Comparison {
     compare("the sent requests", &requests.sent_count(), &live.requests.sent_count())?;
     compare("the unsent records", &unsent_records.iter().collect::<Vec<_>>(), &live.unsent_records.iter().collect())?;
     compare_records(records, &world)
+}
+
+/// A snapshot omits the stopped demo nodes, but the listings still call them by their names.
+fn add_stopped_nodes(recorded: &mut DemoNetwork, live: &DemoNetwork) {
+    for (index, node) in live.nodes.iter().enumerate().filter(|(_, node)| node.state == LifecycleState::Stopped) {
+        let index = NodeIndex(index);
+        match recorded.nodes.get(index).map(|placeholder| placeholder.state) {
+            None => recorded.push(node.peer),
+            Some(LifecycleState::Stopped) => recorded.replace_node(index, node.peer),
+            // The comparison reports this node.
+            Some(_) => continue,
+        }
+        recorded.set_state(index, LifecycleState::Stopped);
+    }
+}
+
+fn compare_demos(recorded: &DemoNetwork, live: &DemoNetwork) -> Comparison {
+    let nodes = |demo: &DemoNetwork| -> Vec<_> {
+        demo.nodes.iter().map(|node| (node.peer, demo.name(&node.peer), node.state, node.role)).collect()
+    };
+    compare("the demo nodes", &nodes(recorded), &nodes(live))?;
+    compare("the size of the demo", &recorded.initial_size, &live.initial_size)?;
+    compare("the chosen IDs", &(recorded.ids, recorded.has_decimal_ids), &(live.ids, live.has_decimal_ids))?;
+    compare("the number of guests", &recorded.guests.iter().len(), &live.guests.iter().len())
 }
 
 fn compare_records(records: &Records, live: &World) -> Comparison {
