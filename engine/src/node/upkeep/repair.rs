@@ -1,4 +1,18 @@
 //! Decides whether this node's copy of a value yields to one that a lookup has found.
+//!
+//! The first rule that applies decides. A *rival* is a copy of another value that is not known to be older.
+//!
+//! 1. The newest version that is newer than this node's wins. If a later run of this node has put it, this run stops
+//!    publishing.
+//! 2. A value that has never reached a peer stays.
+//! 3. A holder takes a rival that the publisher of its own copy holds.
+//! 4. A holder whose value no peer shares takes the most common rival, if at least two peers have it.
+//! 5. A publisher that was away stops publishing if it finds an update from a later run of itself.
+//! 6. A publisher takes the most common update from someone else, if more peers have it than its own value, and it has
+//!    not lost to that value before.
+//! 7. Otherwise, the value stays.
+//!
+//! Rules 3 to 6 are postponed while any holder has not told its version. `docs/internals/versions.md` has the reasons.
 
 use std::time::SystemTime;
 
@@ -45,6 +59,7 @@ impl<'a> Comparison<'a, '_> {
         if is_complete || matches!(repair, Repair::Keep) { repair } else { Repair::Undecided }
     }
 
+    /// Applies rules 3 and 4.
     fn decide_as_holder(&self) -> Repair<'a> {
         let version = self.held.stamp.version;
         if let Some(copy) = self.rivals().find(|copy| Some(copy.holder) == self.held.publisher) {
@@ -57,24 +72,14 @@ impl<'a> Comparison<'a, '_> {
         self.yield_to_majority(self.rivals(), 2)
     }
 
-    /// A renewal would undo the update of a writer without versions. However, a peer that has never held this node's
-    /// value may just be stale.
+    /// Applies rules 5 and 6. Without them, a renewal would undo the update of a writer without versions.
     fn decide_as_publisher(&self) -> Repair<'a> {
-        let is_replaced = |copy: &FoundCopy| {
-            let is_own = copy.publisher.is_none() || copy.publisher == self.held.publisher;
-            let expires = (self.expiry_of)(copy);
-            is_own && self.entry.restored.as_ref().is_some_and(|replaced| replaced.contains(copy.stamp.digest, expires))
-        };
-        // After a restart, it is not known who held the value.
-        let is_update = |copy: &&FoundCopy| {
-            self.entry.witnessed_at(&copy.holder).is_some() || (self.entry.was_away && !is_replaced(copy))
-        };
-        let updates = || self.rivals().filter(is_update);
-        if let Some(copy) = updates().find(|copy| self.entry.was_away && self.is_from_later_run(copy)) {
+        if self.entry.was_away
+            && let Some(copy) = self.updates().find(|copy| self.is_from_later_run(copy))
+        {
             return Repair::Outdated(copy);
         }
-        let has_lost = |copy: &FoundCopy| self.entry.defeated.as_deref() == Some(&(copy.stamp.digest, copy.publisher));
-        let from_others = updates().filter(|copy| copy.publisher != self.held.publisher && !has_lost(copy));
+        let from_others = self.updates().filter(|copy| !self.has_same_publisher(copy) && !self.has_lost_before(copy));
         self.yield_to_majority(from_others, self.count(self.held.stamp.digest) + 1)
     }
 
@@ -88,20 +93,51 @@ impl<'a> Comparison<'a, '_> {
 
     /// Returns the copies of other values that are not known to be older.
     fn rivals(&self) -> impl Iterator<Item = &'a FoundCopy> {
-        let own = self.held.stamp;
-        let is_older =
-            move |digest| self.found.iter().any(|copy| copy.stamp.digest == digest && own.is_newer_than(copy.stamp));
-        self.firsthand().filter(move |copy| copy.stamp.digest != own.digest && !is_older(copy.stamp.digest))
+        self.firsthand().filter(|copy| self.has_other_value(copy) && !self.is_known_older(copy.stamp.digest))
+    }
+
+    fn updates(&self) -> impl Iterator<Item = &'a FoundCopy> {
+        self.rivals().filter(|copy| self.may_be_update(copy))
     }
 
     fn firsthand(&self) -> impl Iterator<Item = &'a FoundCopy> {
         self.found.iter().filter(|copy| !copy.is_secondhand)
     }
 
+    /// Returns whether a rival may have overwritten this node's value. A peer that never held that value may just be
+    /// stale, but a node that was away cannot tell who held it.
+    fn may_be_update(&self, copy: &FoundCopy) -> bool {
+        let is_at_former_holder = self.entry.witnessed_at(&copy.holder).is_some();
+        is_at_former_holder || (self.entry.was_away && !self.was_replaced_by_this_node(copy))
+    }
+
+    /// Returns whether the data directory lists a copy among this node's earlier values.
+    fn was_replaced_by_this_node(&self, copy: &FoundCopy) -> bool {
+        let Some(replaced) = &self.entry.restored else { return false };
+        let may_be_own = copy.publisher.is_none() || self.has_same_publisher(copy);
+        may_be_own && replaced.contains(copy.stamp.digest, (self.expiry_of)(copy))
+    }
+
+    /// Returns whether any holder has this value with an older version than this node's.
+    fn is_known_older(&self, digest: Digest) -> bool {
+        self.found.iter().any(|copy| copy.stamp.digest == digest && self.held.stamp.is_newer_than(copy.stamp))
+    }
+
+    fn has_lost_before(&self, copy: &FoundCopy) -> bool {
+        self.entry.defeated.as_deref() == Some(&(copy.stamp.digest, copy.publisher))
+    }
+
+    /// Returns whether this node has put another value than the one in its data directory, which may be a backup.
     fn is_from_later_run(&self, copy: &FoundCopy) -> bool {
-        self.entry.restored.is_some()
-            && copy.publisher == self.held.publisher
-            && copy.stamp.digest != self.held.stamp.digest
+        self.entry.restored.is_some() && self.has_same_publisher(copy) && self.has_other_value(copy)
+    }
+
+    fn has_same_publisher(&self, copy: &FoundCopy) -> bool {
+        copy.publisher == self.held.publisher
+    }
+
+    fn has_other_value(&self, copy: &FoundCopy) -> bool {
+        copy.stamp.digest != self.held.stamp.digest
     }
 
     pub(super) fn count(&self, digest: Digest) -> usize {
