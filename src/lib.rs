@@ -17,7 +17,7 @@
 //! The table lists the modules in reading order, with the modules that each may import. `tests/suite/repo/tidy.rs` enforces
 //! it.
 //!
-//! | module | names | what is in it |
+//! | module | may import | what is in it |
 //! |---|---|---|
 //! | `allocator` | | installs jemalloc, if that feature is enabled |
 //! | [`lessons`] | | the lessons of `kadscope learn` |
@@ -46,8 +46,6 @@
 //!
 //! See `docs/internals/architecture.md` for where to make common changes.
 
-pub mod report;
-
 #[cfg(all(feature = "jemalloc", not(target_env = "msvc")))]
 mod allocator;
 pub mod app;
@@ -64,6 +62,7 @@ pub mod lifecycle;
 pub mod log;
 pub mod metrics;
 pub mod ready;
+pub mod report;
 pub mod safeguard;
 pub mod script;
 pub mod serve;

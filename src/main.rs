@@ -1,6 +1,6 @@
 //! Parses the arguments, starts the program, and reports errors. Everything else is in the library.
 
-use std::{env, io, path::Path, process::ExitCode, time::Duration};
+use std::{env, io, ops::ControlFlow, path::Path, process::ExitCode, time::Duration};
 
 use kadscope::{
     app, check,
@@ -73,9 +73,9 @@ fn run() -> Result<ExitReason, Error> {
     let mut plan = arguments.into_plan(if is_piped { Input::Pipe } else { Input::Terminal });
     let mut lesson: Option<&str> = None;
     loop {
-        let ending = match plan.open()? {
-            Task::Explore(config) => explore(config)?,
-            task => return run_task(task),
+        let ending = match run_task(plan.open()?)? {
+            ControlFlow::Continue(ending) => ending,
+            ControlFlow::Break(reason) => return Ok(reason),
         };
         match ending.reason {
             ExitReason::Lesson(name) => lesson = Some(name),
@@ -87,18 +87,18 @@ fn run() -> Result<ExitReason, Error> {
     }
 }
 
-fn explore(config: app::Config) -> Result<app::Ending, Error> {
-    let runtime = Runtime::new()?;
+fn explore(runtime: Runtime, config: app::Config) -> Result<app::Ending, Error> {
     let result = runtime.block_on(app::start(config));
     let starts_over = matches!(result, Ok(app::Ending { reason: ExitReason::StartOver { .. }, .. }));
     runtime.shutdown_timeout(if starts_over { RELEASE_TIMEOUT } else { Duration::ZERO });
     result
 }
 
-fn run_task(task: Task) -> Result<ExitReason, Error> {
+/// Runs a task to its end. Only the explorer can be followed by another task.
+fn run_task(task: Task) -> Result<ControlFlow<ExitReason, app::Ending>, Error> {
     let runtime = Runtime::new()?;
     let result = match task {
-        Task::Explore(config) => runtime.block_on(app::start(config)).map(|ending| ending.reason),
+        Task::Explore(config) => return explore(runtime, config).map(ControlFlow::Continue),
         Task::Show { settings, shown } => runtime.block_on(app::replay(settings, shown)),
         Task::ExportScript(config) => runtime.block_on(app::lecture::export_script(config)),
         Task::ExportCourse(config) => runtime.block_on(app::lecture::export_course(config)),
@@ -116,7 +116,7 @@ fn run_task(task: Task) -> Result<ExitReason, Error> {
 
     // The remaining tasks have nothing left to report, so the process does not wait for them.
     runtime.shutdown_background();
-    result
+    result.map(ControlFlow::Break)
 }
 
 /// Connects standard input and output to a node in another process.

@@ -91,10 +91,8 @@ impl Readiness {
         let problem = match contact {
             None | Some(Contact::Met) => return,
             Some(Contact::Unusable) => {
-                format!(
-                    "is a usable server for {}",
-                    observed.read(|state| escape(&state.session.protocol).into_owned())
-                )
+                let protocol = observed.read(|state| escape(&state.session.protocol).into_owned());
+                format!("is a usable server for {protocol}")
             }
             _ if !has_timed_out => "was reached".to_owned(),
             _ => {

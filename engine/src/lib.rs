@@ -16,7 +16,7 @@
 //! The table lists the modules in reading order, with the modules that each may import. `tests/suite/repo/tidy.rs` enforces
 //! it.
 //!
-//! | module | names | what is in it |
+//! | module | may import | what is in it |
 //! |---|---|---|
 //! | `format` | | formats counts, durations and untrusted text |
 //! | [`dht`] | format | Kademlia data types; uses no swarm or clock |

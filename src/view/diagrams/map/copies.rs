@@ -124,8 +124,8 @@ impl<'a> Copies<'a> {
         self.evidence == Evidence::Complete && self.scene.demo.is_lost(self.target.kind, &self.target.key)
     }
 
-    /// Returns whether this node was told of a provider. Its own copy may have expired while those of its peers live on.
-    fn may_be_provided(&self) -> bool {
+    /// This node's copy of a provider record may have expired while those of its peers live on, so it still counts.
+    fn was_told_of_provider(&self) -> bool {
         let mut records = self.scene.state.records.with_key(&self.target.key);
         self.target.kind == RecordKind::Provider
             && self.evidence != Evidence::Complete
@@ -134,7 +134,7 @@ impl<'a> Copies<'a> {
 
     /// Returns whether the closest nodes ought to have the record by now.
     fn is_expected(&self) -> bool {
-        !self.is_storing && (self.holders().next().is_some() || self.is_lost() || self.may_be_provided())
+        !self.is_storing && (self.holders().next().is_some() || self.is_lost() || self.was_told_of_provider())
     }
 
     /// Returns whether a copy that a query saw is gone, or is missing on a close node that the query never heard of.

@@ -25,7 +25,7 @@ fn listed_modules(root: &SourceFile) -> Vec<&str> {
     first_cells.flat_map(|cell| cell.split('`').skip(1).step_by(2)).collect()
 }
 
-/// Returns the names directly below `crate::node::commands` that `code` refers to. `module` is the code's own path below that.
+/// Returns the names directly below `crate::node` that `code` refers to. `module` is the code's own path below that.
 fn names_used_from_root(code: &str, module: &[&str]) -> BTreeSet<String> {
     let mut paths = Vec::new();
     for keyword in ["crate::", "super::"] {
