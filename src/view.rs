@@ -18,12 +18,22 @@
 //!  Tab next pane  F1 help  Ctrl-C quit                              footer
 //! ```
 //!
+//! That is the stacked arrangement. `choose_layout` picks the first of these that applies:
+//!
+//! | Window | Scene | Arrangement |
+//! |---|---|---|
+//! | under 20 columns or 5 rows | any | `TooSmall`: a request to enlarge the window |
+//! | any | `--present`, at the prompt or in a guess | `Presentation`: a caption and one diagram |
+//! | *large*: at least 80×20 | a caption is about one pane, and the window is under 110 columns or 30 rows | `Picture`: that pane alone |
+//! | large | any other | `Stacked`; a page or a zoomed pane covers the body |
+//! | *wide and low*: at least 110×12, without `--present` | F6, F7 or F8 | `FullWidth`: that pane alone |
+//! | wide and low | a zoomed pane, or a page that no caption is about | `Tabs` |
+//! | wide and low | a caption, unless the user is in a list | `CaptionColumn`: the caption left, its picture right |
+//! | wide and low | any other | `Columns`: the lists and the console left, Queries right |
+//! | *small*: any other | any | `Tabs`: one pane at a time |
+//!
 //! The modules form layers, each of which uses only those before it: `theme`, `scene`, `widgets`, `diagrams`, `panes`,
 //! `pages`, `chrome` and `export`.
-//!
-//! A page, a zoomed pane or, in a small window, a caption's picture fills the whole body.
-//! A wide, low window has the Queries pane on the right, and everything else on the left. Other windows smaller than
-//! 80×20 show one pane at a time.
 
 mod chrome;
 mod diagrams;
@@ -52,14 +62,15 @@ use ratatui::{
     text::{Line, Span},
 };
 
-use crate::ui::{ClickTarget, Page, ScrollArea, Ui};
-use chrome::{card, footer, header, menu, notices, overlay::Overlay, presentation, prompt, tabs};
+use crate::ui::{Page, Ui};
+use chrome::{card, console, footer, header, notices, overlay::Overlay, presentation, tabs};
 use widgets::{
+    areas::{self, Areas, Heights, PaneAreas},
     ascii,
-    canvas::{Canvas, padded, split_top},
-    frame::{draw_frame, print_on_border},
-    layout::{self, Areas, Heights, PaneAreas},
-    line, picture,
+    canvas::{Canvas, padded},
+    frame::print_on_border,
+    layout::{self, Arrangement, Layout, WindowClass},
+    picture,
 };
 
 /// The height that the overlay may take below a page, even in a low window.
@@ -72,100 +83,146 @@ const LONG_NOTICE_BELOW_CAPTION: u16 = 2;
 
 /// Draws the whole screen.
 pub fn draw(frame: &mut Frame, scene: &Scene) -> FrameInfo {
-    let mut canvas = Canvas::new(frame);
-    let window = canvas.frame.area();
-    if layout::is_too_small(window) {
-        header::draw_too_small(&mut canvas, window, scene);
-    } else if presentation::is_shown(scene.ui) {
-        let overlay = Overlay::at_bottom(scene, window, window.height / 2);
-        presentation::draw(&mut canvas, overlay.as_ref().map_or(window, |overlay| overlay.area_above(window)), scene);
-        if let Some(overlay) = overlay {
-            overlay.draw(&mut canvas, scene);
-        }
-    } else {
-        draw_main_screen(&mut canvas, window, scene);
-    }
+    let window = frame.area();
+    let layout = choose_layout(window, scene);
+    let mut canvas = Canvas::new(frame, layout);
+    draw_main_screen(&mut canvas, window, scene);
 
-    let drawn = canvas.drawn;
+    let drawn = FrameInfo { has_tabs: layout.has_tabs(), ..canvas.drawn };
     scene.theme.apply_default_colors(frame.buffer_mut());
     ascii::replace(frame.buffer_mut(), scene.theme.charset);
     drawn
 }
 
-/// Divides the window, and notes on the canvas what the panes must know about that.
-fn arrange(canvas: &mut Canvas, window: Rect, scene: &Scene) -> Areas {
-    let header = header::height(scene, window.width);
-    let is_wide_and_low = layout::is_wide_and_low(window) && !scene.ui.is_presenting();
-    canvas.drawn.has_tabs = !layout::shows_all_panes(window) && !is_wide_and_low;
-    canvas.has_columns = is_wide_and_low && (!is_body_covered(scene.ui) || is_page_a_picture(scene));
-    canvas.is_cramped = canvas.has_columns || canvas.drawn.has_tabs && !scene.ui.is_presenting();
-    if canvas.has_columns {
-        let card = card::height_in_column(scene, layout::side_width(window));
-        return Areas::columns(window, Heights { header, card, notice: 0 }, card::has_caption(scene));
-    }
-
-    let is_picture = picture::enlarged_pane(scene, window).is_some() && layout::shows_all_panes(window);
-    let card = card::height(scene, window);
-    if is_wide_and_low && scene.ui.pane().is_full_screen() && scene.ui.top_page().is_none() {
-        let notice = notices::height_below_picture(scene, window.width.saturating_sub(2));
-        return Areas::for_full_screen_pane(window, Heights { header, card, notice });
-    }
-    let divide = |notice| {
-        let heights = Heights { header, card, notice };
-        if is_picture { Areas::for_picture(window, heights) } else { Areas::new(window, heights) }
+fn choose_layout(window: Rect, scene: &Scene) -> Layout {
+    let ui = scene.ui;
+    let picture = picture::enlarged_pane(scene, window);
+    let class = match WindowClass::new(window) {
+        WindowClass::WideAndLow if ui.is_presenting() => WindowClass::Small,
+        class => class,
     };
-    let areas = divide(if is_picture {
-        notices::height_below_picture(scene, window.width.saturating_sub(2))
-    } else {
-        notices::newest_height(scene, window.width.saturating_sub(4), window.height)
-    });
-    let long_notice = if card > 1 { LONG_NOTICE_BELOW_CAPTION } else { LONG_NOTICE };
-    canvas.borrowed_rows = areas.body.height.saturating_sub(divide(long_notice).body.height);
-    areas
+    let arrangement = match class {
+        WindowClass::TooSmall => Arrangement::TooSmall,
+        _ if presentation::is_shown(ui) => Arrangement::Presentation,
+        WindowClass::Large if picture.is_some() => Arrangement::Picture,
+        WindowClass::Large => Arrangement::Stacked,
+        WindowClass::WideAndLow if ui.pane().is_full_screen() && ui.top_page().is_none() => Arrangement::FullWidth,
+        WindowClass::WideAndLow if is_body_covered(ui) && !is_page_a_picture(scene) => Arrangement::Tabs,
+        WindowClass::WideAndLow if card::has_caption(scene) && !panes::is_list_focused(scene) => {
+            Arrangement::CaptionColumn
+        }
+        WindowClass::WideAndLow => Arrangement::Columns,
+        WindowClass::Small => Arrangement::Tabs,
+    };
+    Layout { arrangement, class, picture }
 }
 
 fn draw_main_screen(canvas: &mut Canvas, window: Rect, scene: &Scene) {
-    let areas = arrange(canvas, window, scene);
-    let enlarged_pane = picture::enlarged_pane(scene, window);
-    let shows_all_panes = layout::shows_all_panes(window) && enlarged_pane.is_none();
-    let shares_side = canvas.has_columns && areas.card == areas.side;
-    let is_list_focused = panes::is_list_focused(scene);
+    match canvas.layout.arrangement {
+        Arrangement::TooSmall => header::draw_too_small(canvas, window, scene),
+        Arrangement::Presentation => draw_presentation(canvas, window, scene),
+        Arrangement::Picture => draw_enlarged_picture(canvas, window, scene),
+        Arrangement::Stacked => draw_stacked(canvas, window, scene),
+        Arrangement::FullWidth => draw_full_width(canvas, window, scene),
+        Arrangement::CaptionColumn => draw_caption_column(canvas, window, scene),
+        Arrangement::Columns => draw_columns(canvas, window, scene),
+        Arrangement::Tabs => draw_tabbed(canvas, window, scene),
+    }
+}
 
+fn draw_presentation(canvas: &mut Canvas, window: Rect, scene: &Scene) {
+    let overlay = Overlay::at_bottom(scene, window, window.height / 2);
+    presentation::draw(canvas, overlay.as_ref().map_or(window, |overlay| overlay.area_above(window)), scene);
+    if let Some(overlay) = overlay {
+        overlay.draw(canvas, scene);
+    }
+}
+
+fn draw_enlarged_picture(canvas: &mut Canvas, window: Rect, scene: &Scene) {
+    let heights = measure(window, scene, notices::height_below_picture(scene, window.width - 2));
+    canvas.borrowed_rows = borrowed_rows(window, heights, Areas::picture);
+    draw_single_body(canvas, &Areas::picture(window, heights), scene);
+}
+
+fn draw_stacked(canvas: &mut Canvas, window: Rect, scene: &Scene) {
+    let heights = measure(window, scene, notices::newest_height(scene, window.width - 4, window.height));
+    canvas.borrowed_rows = borrowed_rows(window, heights, Areas::stacked);
+    let areas = Areas::stacked(window, heights);
+    if is_body_covered(scene.ui) {
+        draw_single_body(canvas, &areas, scene);
+    } else {
+        draw_all_panes(canvas, &areas, &panes::arrange(areas.body, window, scene), scene);
+    }
+}
+
+fn draw_full_width(canvas: &mut Canvas, window: Rect, scene: &Scene) {
+    let heights = measure(window, scene, notices::height_below_picture(scene, window.width - 2));
+    draw_single_body(canvas, &Areas::full_width(window, heights), scene);
+}
+
+fn draw_caption_column(canvas: &mut Canvas, window: Rect, scene: &Scene) {
+    let areas = divide_into_columns(window, scene);
+    draw_top(canvas, &Areas { card: areas.side, ..areas }, scene);
+    draw_picture(canvas, areas.body, scene);
+    draw_bottom(canvas, &areas, Overlay::beside_pane(scene, &PaneAreas::columns(&areas), areas.console), scene);
+}
+
+fn draw_columns(canvas: &mut Canvas, window: Rect, scene: &Scene) {
+    let areas = divide_into_columns(window, scene);
+    draw_all_panes(canvas, &areas, &PaneAreas::columns(&areas), scene);
+}
+
+fn draw_tabbed(canvas: &mut Canvas, window: Rect, scene: &Scene) {
+    draw_single_body(canvas, &Areas::tabs(window, card::height(scene, window)), scene);
+}
+
+fn measure(window: Rect, scene: &Scene, notice: u16) -> Heights {
+    Heights { header: header::height(scene, window.width), card: card::height(scene, window), notice }
+}
+
+/// Returns the rows that a long result would take from the body.
+fn borrowed_rows(window: Rect, heights: Heights, divide: fn(Rect, Heights) -> Areas) -> u16 {
+    let notice = if heights.card > 1 { LONG_NOTICE_BELOW_CAPTION } else { LONG_NOTICE };
+    divide(window, heights).body.height.saturating_sub(divide(window, Heights { notice, ..heights }).body.height)
+}
+
+fn divide_into_columns(window: Rect, scene: &Scene) -> Areas {
+    let header = header::height(scene, window.width);
+    let card = card::height_in_column(scene, areas::side_width(window));
+    Areas::columns(window, Heights { header, card, notice: 0 }, card::has_caption(scene))
+}
+
+fn draw_all_panes(canvas: &mut Canvas, areas: &Areas, pane_areas: &PaneAreas, scene: &Scene) {
+    draw_top(canvas, areas, scene);
+    panes::draw_all(canvas, pane_areas, scene);
+    draw_bottom(canvas, areas, Overlay::beside_pane(scene, pane_areas, areas.console), scene);
+}
+
+/// Draws a screen whose body is one page or one pane.
+fn draw_single_body(canvas: &mut Canvas, areas: &Areas, scene: &Scene) {
+    let room = areas.body.union(areas.console);
+    let overlay = Overlay::at_bottom(scene, room, (room.height / 3).max(MIN_OVERLAY_HEIGHT).min(room.height));
+    let body = overlay.as_ref().map_or(areas.body, |overlay| overlay.area_above(areas.body));
+
+    draw_top(canvas, areas, scene);
+    let body = if canvas.layout.picture.is_some() { warn_of_low_window(canvas, body, scene) } else { body };
+    match canvas.layout.picture {
+        Some(pane) if !is_body_covered(scene.ui) => panes::draw(canvas, body, scene, pane),
+        _ => draw_page_or_pane(canvas, body, scene),
+    }
+    draw_bottom(canvas, areas, overlay, scene);
+}
+
+fn draw_top(canvas: &mut Canvas, areas: &Areas, scene: &Scene) {
     header::draw(canvas, areas.header, scene);
     tabs::draw_tabs(canvas, areas.tabs, scene);
-    if !(shares_side && is_list_focused) {
-        card::draw(canvas, areas.card, scene);
-    }
-    let overlay = if canvas.has_columns || shows_all_panes && !is_body_covered(scene.ui) {
-        let pane_areas =
-            if canvas.has_columns { PaneAreas::columns(&areas) } else { panes::arrange(areas.body, window, scene) };
-        if shares_side && !is_list_focused {
-            draw_picture(canvas, areas.body, scene);
-        } else {
-            panes::draw_all(canvas, &pane_areas, scene);
-        }
-        Overlay::beside_pane(scene, &pane_areas, areas.console)
-    } else {
-        let room = areas.body.union(areas.console);
-        let overlay = Overlay::at_bottom(scene, room, (room.height / 3).max(MIN_OVERLAY_HEIGHT).min(room.height));
-        let body = overlay.as_ref().map_or(areas.body, |overlay| overlay.area_above(areas.body));
-        let body = if enlarged_pane.is_some() { warn_of_low_window(canvas, body, scene) } else { body };
-        match enlarged_pane {
-            Some(pane) if !is_body_covered(scene.ui) => panes::draw(canvas, body, scene, pane),
-            _ => draw_page_or_pane(canvas, body, scene),
-        }
-        overlay
-    };
-    footer::draw(canvas, areas.footer, scene);
+    card::draw(canvas, areas.card, scene);
+}
 
-    // The console comes last, because its completion menu covers the panes.
-    let is_framed = shows_all_panes || canvas.has_columns && areas.console.height >= layout::FRAMED_CONSOLE_HEIGHT;
-    let console = if is_framed { draw_console_frame(canvas, areas.console, scene) } else { areas.console };
-    let (notices, prompt) = split_top(console, console.height.saturating_sub(1));
-    // The cursor of a covered prompt would show through the overlay.
-    if overlay.as_ref().is_none_or(|overlay| !overlay.covers(prompt)) {
-        draw_console(canvas, notices, prompt, scene);
-    }
+/// Draws what must follow the body, which the completion menu and the overlay cover.
+fn draw_bottom(canvas: &mut Canvas, areas: &Areas, overlay: Option<Overlay>, scene: &Scene) {
+    footer::draw(canvas, areas.footer, scene);
+    console::draw(canvas, areas, overlay.as_ref(), scene);
     if let Some(overlay) = overlay {
         overlay.draw(canvas, scene);
     }
@@ -200,29 +257,6 @@ fn warn_of_low_window(canvas: &mut Canvas, area: Rect, scene: &Scene) -> Rect {
     }
     let message = format!(" The picture needs {needed} rows, and this window has {rows}. Make it taller.");
     canvas.write_above(area, vec![Line::styled(message, scene.theme.active)])
-}
-
-/// Draws the frame of the Command pane, and returns the area inside.
-fn draw_console_frame(canvas: &mut Canvas, area: Rect, scene: &Scene) -> Rect {
-    let mut title = vec![line::part(0, "Command", scene.theme.strong)];
-    if scene.ui.scroll_offset(ScrollArea::Notices) > 0 {
-        title.push(line::part(1, "older notices", scene.theme.active));
-    }
-    let inside = draw_frame(canvas, area, scene, scene.ui.focus().is_at_prompt().into(), title);
-    canvas.add_click_target(area, ClickTarget::Prompt);
-    if !header::has_page_keys(canvas.frame.area().width) {
-        tabs::draw_page_keys(canvas, padded(area), scene);
-    }
-    inside
-}
-
-/// Draws the latest notices, and the prompt with its completion menu.
-fn draw_console(canvas: &mut Canvas, notices: Rect, prompt: Rect, scene: &Scene) {
-    canvas.add_click_target(notices, ClickTarget::Notices);
-    canvas.add_click_target(prompt, ClickTarget::Prompt);
-    notices::draw(canvas, padded(notices), scene);
-    prompt::draw(canvas, prompt, scene);
-    menu::draw(canvas, prompt, scene);
 }
 
 /// Returns whether a page or a single pane takes the place of the three panes.

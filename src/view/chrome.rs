@@ -1,6 +1,7 @@
 //! Everything around the panes: the header, the card of a script, the notices, the prompt and the footer.
 
 pub(super) mod card;
+pub(super) mod console;
 pub(super) mod footer;
 pub(super) mod header;
 pub(super) mod menu;

@@ -15,9 +15,10 @@ use ratatui::layout::Rect;
 use super::{
     Scene,
     widgets::{
+        areas::{MIN_LIST_WIDTH, PaneAreas},
         canvas::{Canvas, split_left},
         frame,
-        layout::{MIN_LIST_WIDTH, MIN_SIZE_FOR_ALL_PANES, PaneAreas},
+        layout::MIN_SIZE_FOR_ALL_PANES,
     },
 };
 use crate::ui::{Pane, Script, Spotlight};

@@ -1,12 +1,12 @@
 //! The building blocks of all views. They know nothing about diagrams, panes or pages.
 
+pub(super) mod areas;
 pub(super) mod ascii;
 pub(super) mod bits;
 pub(super) mod canvas;
 pub(super) mod columns;
 pub(super) mod detail;
 pub(super) mod frame;
-
 pub(super) mod layout;
 pub(super) mod line;
 pub(super) mod list;

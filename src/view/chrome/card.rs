@@ -15,7 +15,7 @@ use crate::{
         widgets::{
             canvas::{Canvas, padded, to_u16},
             frame::{self, Emphasis},
-            layout,
+            layout::WindowClass,
             line::{self, Part, part},
             markup, text,
         },
@@ -164,7 +164,7 @@ pub(crate) fn height(scene: &Scene, window: Rect) -> u16 {
     let Some(card) = Card::new(scene) else { return 0 };
     let width = usize::from(window.width).saturating_sub(4).max(1);
     let needed = to_u16(line::wrap(&card.text, width, usize::MAX).len());
-    if !layout::shows_all_panes(window) {
+    if WindowClass::new(window) != WindowClass::Large {
         return needed.min(window.height.saturating_sub(MIN_REMAINING_HEIGHT_UNFRAMED).max(1));
     }
 
@@ -191,7 +191,7 @@ pub(crate) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene) {
         return;
     }
     if let Some(script) = suspended_script(scene) {
-        let lines = if canvas.has_columns {
+        let lines = if canvas.layout.has_columns() {
             wrapped_banner(scene, script, area.width)
         } else {
             vec![banner(scene, script, ON_EMPTY_LINE)]
@@ -200,7 +200,7 @@ pub(crate) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene) {
     }
     let Some(card) = Card::new(scene) else { return };
     let theme = scene.theme;
-    if !canvas.has_columns && !layout::shows_all_panes(canvas.frame.area()) {
+    if !canvas.layout.frames_everything() {
         card.draw_text(canvas, area);
         return;
     }

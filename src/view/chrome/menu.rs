@@ -56,7 +56,7 @@ pub(crate) fn draw(canvas: &mut Canvas, prompt_area: Rect, scene: &Scene) {
     let rows: Vec<Line> = rows.collect();
 
     let width = rows.iter().map(Line::width).max().unwrap_or(0) + 4;
-    let right = if canvas.has_columns { canvas.frame.area().right() } else { prompt_area.right() };
+    let right = if canvas.layout.has_columns() { canvas.frame.area().right() } else { prompt_area.right() };
     let width = to_u16(width).min(right - prompt_area.x);
     let height = to_u16(visible_count + 2);
     let x = prompt::screen_column(scene, prompt_area, scene.ui.prompt().completion_range.start).saturating_sub(2);

@@ -13,9 +13,9 @@ use crate::{
     view::{
         Scene,
         widgets::{
+            areas::PaneAreas,
             canvas::{Canvas, padded, to_u16},
             frame::{self, Emphasis, Legend},
-            layout::PaneAreas,
             line::{self, part},
             list::Overflow,
             page_writer::{Answer, PageWriter},

@@ -4,11 +4,11 @@
 
 use ratatui::layout::Rect;
 
-use super::card;
+use super::{card, console};
 use crate::{
     ui::{Focus, Ui},
     view::{
-        Scene, draw_console, draw_page_or_pane, is_body_covered,
+        Scene, draw_page_or_pane, is_body_covered,
         panes::queries,
         widgets::canvas::{Canvas, padded, split_top},
     },
@@ -36,5 +36,5 @@ pub(crate) fn draw(canvas: &mut Canvas, window: Rect, scene: &Scene) {
     }
 
     let (result, prompt) = split_top(console, 1);
-    draw_console(canvas, result, prompt, scene);
+    console::draw_contents(canvas, result, prompt, scene);
 }

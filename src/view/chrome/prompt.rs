@@ -57,7 +57,7 @@ pub(crate) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene) {
     let mut spans = vec![Span::styled(prefix, style)];
     spans.extend(input_spans);
     spans.extend(suggestion.map(|rest| Span::styled(rest, theme.quiet)));
-    spans.extend(hint(scene, line, remaining, canvas.has_columns));
+    spans.extend(hint(scene, line, remaining, canvas.layout.has_columns()));
     canvas.render_widget(Line::from(spans), area);
     canvas.frame.set_cursor_position(Position::new(cursor_x.min(area.right().saturating_sub(1)), area.y));
 }

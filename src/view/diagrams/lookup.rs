@@ -23,7 +23,7 @@ use crate::{
         widgets::{
             canvas::{Canvas, padded, split_top, to_u16},
             frame::Legend,
-            line, picture, text,
+            line, text,
         },
     },
 };
@@ -60,7 +60,7 @@ pub(crate) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene, query: &Query
     let Some(lookup) = query.lookup() else { return Legend::default() };
     canvas.add_click_target(area, ClickTarget::Lookup(query.id, None));
 
-    let is_enlarged = picture::enlarged_pane(scene, canvas.frame.area()).is_some();
+    let is_enlarged = canvas.layout.picture.is_some();
     let is_told_elsewhere = scene.hides.narration || is_enlarged && is_described_by_caption(scene, query);
     let area = if is_told_elsewhere { area } else { draw_sentences(canvas, area, scene, query, lookup) };
     draw_diagram(canvas, padded(area), scene, query)
@@ -78,7 +78,7 @@ fn is_described_by_caption(scene: &Scene, query: &Query) -> bool {
 /// Draws only the diagram, and returns its legend.
 pub(crate) fn draw_diagram(canvas: &mut Canvas, area: Rect, scene: &Scene, query: &Query) -> Legend {
     let Some(lookup) = query.lookup() else { return Legend::default() };
-    let essential = if canvas.is_cramped { essential_height(scene, query, lookup) } else { 0 };
+    let essential = if canvas.layout.puts_peers_first(scene) { essential_height(scene, query, lookup) } else { 0 };
     let has_titles =
         area.height >= essential || area.height >= MIN_HEIGHT_TO_KEEP_TITLES && area.height + 1 < essential;
     canvas.lacks_rows = essential > area.height + 1;
@@ -112,8 +112,8 @@ fn draw_sentences(canvas: &mut Canvas, area: Rect, scene: &Scene, query: &Query,
         let unused = if query.finished.is_some() { unused } else { 0 };
         (area.height / 4).max(unused).clamp(MIN_SENTENCE_LINES, RESERVED_SENTENCE_LINES)
     };
-    let max_lines =
-        spare_lines(scene, query, lookup, area, canvas.is_cramped).map_or(max_lines, |spare| spare.min(max_lines));
+    let max_lines = spare_lines(scene, query, lookup, area, canvas.layout.puts_peers_first(scene))
+        .map_or(max_lines, |spare| spare.min(max_lines));
     let lines = sentence_lines(scene, query, lookup, padded(area).width, max_lines);
     let height = to_u16(lines.len()).max(max_lines.min(RESERVED_SENTENCE_LINES));
     let (top, rest) = split_top(area, height);
@@ -124,9 +124,9 @@ fn draw_sentences(canvas: &mut Canvas, area: Rect, scene: &Scene, query: &Query,
 /// Returns the lines that the sentences may take if they give way to the holders and the path.
 ///
 /// Those of a successful query do if that makes enough room. In a small window, only the first sentence always stays.
-fn spare_lines(scene: &Scene, query: &Query, lookup: &Lookup, area: Rect, is_cramped: bool) -> Option<u16> {
+fn spare_lines(scene: &Scene, query: &Query, lookup: &Lookup, area: Rect, puts_peers_first: bool) -> Option<u16> {
     let spare = || area.height.saturating_sub(essential_height(scene, query, lookup));
-    match (narration::brief_result(scene, query), is_cramped) {
+    match (narration::brief_result(scene, query), puts_peers_first) {
         (None, false) => None,
         (Some(_), false) => Some(spare()).filter(|spare| *spare > 0),
         (Some(_), true) => Some(spare().max(1)),

@@ -17,6 +17,7 @@ use crate::{
             ascii,
             canvas::{Canvas, render, split_top, to_u16},
             frame::Legend,
+            layout::Layout,
             text,
         },
     },
@@ -84,7 +85,7 @@ pub(crate) fn draw_lookup_or_map(canvas: &mut Canvas, area: Rect, scene: &Scene)
 /// Several blank lines in a row are reduced to one, even inside a frame.
 pub(crate) fn render_cropped(Size { width, height }: Size, draw: impl FnOnce(&mut Canvas, Rect)) -> Buffer {
     let area = Rect::new(0, 0, width, height);
-    let buffer = render(width, height, |frame| draw(&mut Canvas::new(frame), area));
+    let buffer = render(width, height, |frame| draw(&mut Canvas::new(frame, Layout::for_figure(area)), area));
 
     let used_width = |row: &[Cell]| {
         let last = row.iter().rposition(|cell| !cell.symbol().trim().is_empty());

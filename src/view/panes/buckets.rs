@@ -22,9 +22,9 @@ use crate::{
         Scene,
         diagrams::map,
         widgets::{
+            areas::TABLE_OVERHEAD,
             canvas::{Canvas, padded, split_left, split_top, to_u16},
             frame::{self, Legend, Searched},
-            layout::TABLE_OVERHEAD,
             line::{self, Part, part},
             list::{self, Overflow},
             names, peer_status, text,

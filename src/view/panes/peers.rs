@@ -11,11 +11,11 @@ use crate::{
     view::{
         Scene,
         widgets::{
+            areas::TABLE_OVERHEAD,
             bits,
             canvas::{Canvas, padded, split_top, to_u16},
             columns::{Column, Columns},
             frame::{self, Legend, Searched},
-            layout::TABLE_OVERHEAD,
             line::{Part, part},
             names::{self, demo_name_width},
             peer_status::{self, StatusLabel, dialable_address},

@@ -12,10 +12,10 @@ use crate::{
         Scene,
         diagrams::lookup,
         widgets::{
+            areas::{PaneAreas, TABLE_OVERHEAD},
             canvas::{Canvas, padded, to_u16},
             columns::{Column, Columns, KeyText},
             frame,
-            layout::{PaneAreas, TABLE_OVERHEAD},
             line::part,
             names,
             request_status::{self, PeerNames},

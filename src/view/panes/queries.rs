@@ -29,7 +29,7 @@ use crate::{
             frame::{self, Legend},
             line::{self, Part, part},
             list::Overflow,
-            names, picture, pulse,
+            names, pulse,
             query_status::{animate_if_running, glyph, summary},
             text,
         },
@@ -145,7 +145,7 @@ pub(crate) fn draw_contents(canvas: &mut Canvas, area: Rect, scene: &Scene) -> (
 
 /// Draws the queries, the incoming requests, and a divider that counts the hidden ones. Returns the area below them.
 fn draw_lists(canvas: &mut Canvas, area: Rect, scene: &Scene, followed: Option<&Query>) -> Rect {
-    let heights = ListHeights::new(scene, area, followed, canvas.is_cramped);
+    let heights = ListHeights::new(scene, area, followed, canvas.layout.puts_peers_first(scene));
     let visible = visible_queries(scene, followed, heights.queries);
     let rest = draw_list(canvas, area, scene, &visible, followed);
     let rest = incoming::draw(canvas, rest, scene, heights.incoming);
@@ -155,9 +155,8 @@ fn draw_lists(canvas: &mut Canvas, area: Rect, scene: &Scene, followed: Option<&
         notes.push(format!("{} more from peers", heights.hidden_incoming));
     }
     notes.retain(|note| !note.is_empty() && !is_narrated(scene));
-    let is_cramped =
-        area.height < MIN_HEIGHT_FOR_BARE_DIVIDER || picture::enlarged_pane(scene, canvas.frame.area()).is_some();
-    if rest.height == area.height || is_cramped && notes.is_empty() || !heights.has_room_for_divider {
+    let omits_bare_divider = area.height < MIN_HEIGHT_FOR_BARE_DIVIDER || canvas.layout.picture.is_some();
+    if rest.height == area.height || omits_bare_divider && notes.is_empty() || !heights.has_room_for_divider {
         return rest;
     }
 

@@ -19,7 +19,7 @@ use crate::{
         widgets::{
             canvas::{Canvas, split_top, to_u16},
             frame::{self, Legend, Searched},
-            layout,
+            layout::WindowClass,
             line::{Part, part},
             page_writer::PageWriter,
             request_status::{self, PeerNames},
@@ -52,7 +52,7 @@ pub(crate) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene) {
     if scene.ui.requests_view() == RequestsView::Totals {
         return draw_totals(canvas, area, scene);
     }
-    if area.height < MIN_HEIGHT_FOR_CHARTS || !layout::shows_all_panes(canvas.frame.area()) {
+    if area.height < MIN_HEIGHT_FOR_CHARTS || canvas.layout.class != WindowClass::Large {
         return draw_list(canvas, area, scene);
     }
 

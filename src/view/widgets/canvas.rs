@@ -10,6 +10,7 @@ use ratatui::{
     widgets::{Paragraph, Widget},
 };
 
+use super::layout::Layout;
 use crate::{
     ui::{ClickTarget, ScrollOffsets},
     view::Theme,
@@ -47,13 +48,10 @@ pub(crate) struct LegendEntry {
 
 pub(crate) struct Canvas<'a, 'b> {
     pub(crate) frame: &'a mut Frame<'b>,
+    pub(crate) layout: Layout,
     pub(crate) drawn: FrameInfo,
     /// The rows of the panes that a longer caption or result would take away.
     pub(crate) borrowed_rows: u16,
-    /// Whether the screen has the two columns of a wide, low window.
-    pub(crate) has_columns: bool,
-    /// Whether the window is so small that sentences and titles give way to the peers of a lookup.
-    pub(crate) is_cramped: bool,
     /// Whether the picture has too few rows to show all that matters.
     pub(crate) lacks_rows: bool,
     /// The meaning of each glyph that has been drawn, with the area of its pane. `?` lists them.
@@ -61,16 +59,8 @@ pub(crate) struct Canvas<'a, 'b> {
 }
 
 impl<'a, 'b> Canvas<'a, 'b> {
-    pub(crate) fn new(frame: &'a mut Frame<'b>) -> Self {
-        Self {
-            frame,
-            drawn: FrameInfo::default(),
-            borrowed_rows: 0,
-            has_columns: false,
-            is_cramped: false,
-            lacks_rows: false,
-            glyphs: Vec::new(),
-        }
+    pub(crate) fn new(frame: &'a mut Frame<'b>, layout: Layout) -> Self {
+        Self { frame, layout, drawn: FrameInfo::default(), borrowed_rows: 0, lacks_rows: false, glyphs: Vec::new() }
     }
 
     pub(crate) fn render_widget(&mut self, widget: impl Widget, area: Rect) {
@@ -161,7 +151,8 @@ pub(crate) fn render(width: u16, height: u16, draw: impl FnOnce(&mut Frame)) -> 
 
 /// Renders a drawing as lines, so that it can be scrolled as a part of a page.
 pub(crate) fn render_lines(width: u16, height: u16, draw: impl FnOnce(&mut Canvas, Rect)) -> Vec<Line<'static>> {
-    let buffer = render(width, height, |frame| draw(&mut Canvas::new(frame), Rect::new(0, 0, width, height)));
+    let area = Rect::new(0, 0, width, height);
+    let buffer = render(width, height, |frame| draw(&mut Canvas::new(frame, Layout::for_figure(area)), area));
     let to_span = |cell: &Cell| Span::styled(cell.symbol().to_owned(), cell.style());
     buffer.content.chunks(usize::from(width.max(1))).map(|row| row.iter().map(to_span).collect()).collect()
 }

@@ -9,7 +9,6 @@ use ratatui::{
 
 use super::{
     canvas::{Canvas, LegendEntry, padded, to_u16},
-    layout,
     line::{self, Part, part},
     list::{self, Overflow, RowWindow},
     text,
@@ -207,8 +206,7 @@ impl From<bool> for Emphasis {
 }
 
 fn is_framed(canvas: &Canvas, area: Rect) -> bool {
-    area.height >= MIN_FRAMED_HEIGHT
-        || area.height >= 2 && (canvas.has_columns || layout::shows_all_panes(canvas.frame.area()))
+    area.height >= MIN_FRAMED_HEIGHT || area.height >= 2 && canvas.layout.frames_everything()
 }
 
 /// Draws a frame with a title, unless the window is too small for one, and returns the area inside.

@@ -23,7 +23,7 @@ pub(super) struct ListHeights {
 }
 
 impl ListHeights {
-    pub(super) fn new(scene: &Scene, area: Rect, followed: Option<&Query>, is_cramped: bool) -> Self {
+    pub(super) fn new(scene: &Scene, area: Rect, followed: Option<&Query>, puts_peers_first: bool) -> Self {
         let query_count = to_u16(scene.state.queries.len());
         let mut heights = Self {
             queries: query_limit(scene, area, followed).min(query_count),
@@ -38,7 +38,7 @@ impl ListHeights {
 
         let peer_count = query.lookup().map_or(0, |lookup| lookup.peers.len());
         let mut incoming_limit = heights.incoming_limit(scene, area, peer_count);
-        if is_cramped && let Some(lookup) = query.lookup() {
+        if puts_peers_first && let Some(lookup) = query.lookup() {
             let needed = lookup::essential_height(scene, query, lookup).saturating_add(HEADLINE_HEIGHT);
             heights.has_room_for_divider = area.height.saturating_sub(heights.queries) > needed;
             incoming_limit = incoming_limit.min(heights.spare(area, needed));

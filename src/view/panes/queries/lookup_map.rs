@@ -11,9 +11,9 @@ use crate::{
             map::{self, KeyMap},
         },
         widgets::{
+            areas,
             canvas::{Canvas, padded, split_top, to_u16},
             frame::{self, Legend},
-            layout::{Areas, Heights},
         },
     },
 };
@@ -53,8 +53,7 @@ fn divide(scene: &Scene, area: Rect, window: Rect) -> Option<Division> {
     if let Some(nodes) = scene.small_network_size()
         && !scene.hides.previews
     {
-        let room =
-            Areas::new(window, Heights { header: 1, ..Heights::default() }).body.height.saturating_sub(FRAME_HEIGHT);
+        let room = areas::usual_body_height(window).saturating_sub(FRAME_HEIGHT);
         let needed = lookup::least_height(nodes - 1) + LIST_HEIGHT;
         let map = SMALL_MAP_OVERHEAD + to_u16(nodes.next_power_of_two().ilog2() as usize);
         let spare = room.checked_sub(needed + map)?.min(MAX_SPARE_HEIGHT);

@@ -1,0 +1,48 @@
+//! The Command pane: the latest notices above the prompt.
+
+use ratatui::layout::Rect;
+
+use super::{header, menu, notices, overlay::Overlay, prompt, tabs};
+use crate::{
+    ui::{ClickTarget, ScrollArea},
+    view::{
+        Scene,
+        widgets::{
+            areas::Areas,
+            canvas::{Canvas, padded, split_top},
+            frame, line,
+        },
+    },
+};
+
+pub(crate) fn draw(canvas: &mut Canvas, areas: &Areas, overlay: Option<&Overlay>, scene: &Scene) {
+    let inside = if areas.is_console_framed { draw_frame(canvas, areas.console, scene) } else { areas.console };
+    let (notices, prompt) = split_top(inside, inside.height.saturating_sub(1));
+    // The cursor of a covered prompt would show through the overlay.
+    if overlay.is_none_or(|overlay| !overlay.covers(prompt)) {
+        draw_contents(canvas, notices, prompt, scene);
+    }
+}
+
+/// Draws the frame, and returns the area inside.
+fn draw_frame(canvas: &mut Canvas, area: Rect, scene: &Scene) -> Rect {
+    let mut title = vec![line::part(0, "Command", scene.theme.strong)];
+    if scene.ui.scroll_offset(ScrollArea::Notices) > 0 {
+        title.push(line::part(1, "older notices", scene.theme.active));
+    }
+    let inside = frame::draw_frame(canvas, area, scene, scene.ui.focus().is_at_prompt().into(), title);
+    canvas.add_click_target(area, ClickTarget::Prompt);
+    if !header::has_page_keys(canvas.frame.area().width) {
+        tabs::draw_page_keys(canvas, padded(area), scene);
+    }
+    inside
+}
+
+/// Draws the latest notices, and the prompt with its completion menu.
+pub(super) fn draw_contents(canvas: &mut Canvas, notices: Rect, prompt: Rect, scene: &Scene) {
+    canvas.add_click_target(notices, ClickTarget::Notices);
+    canvas.add_click_target(prompt, ClickTarget::Prompt);
+    notices::draw(canvas, padded(notices), scene);
+    prompt::draw(canvas, prompt, scene);
+    menu::draw(canvas, prompt, scene);
+}
