@@ -12,7 +12,7 @@ pub(super) mod status;
 mod tree;
 
 use ratatui::{
-    layout::{Rect, Size},
+    layout::Rect,
     text::{Line, Span},
 };
 
@@ -60,10 +60,15 @@ pub(crate) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene, query: &Query
     let Some(lookup) = query.lookup() else { return Legend::default() };
     canvas.add_click_target(area, ClickTarget::Lookup(query.id, None));
 
-    let is_enlarged = canvas.layout.picture.is_some();
-    let is_told_elsewhere = scene.hides.narration || is_enlarged && is_described_by_caption(scene, query);
-    let area = if is_told_elsewhere { area } else { draw_sentences(canvas, area, scene, query, lookup) };
-    draw_diagram(canvas, padded(area), scene, query)
+    let area = padded(area);
+    let sentences = fit_sentences(scene, query, lookup, area, canvas.layout.puts_peers_first(scene));
+    let (_, rest) = split_top(area, to_u16(sentences.len()));
+    let shows_closest = |area: Rect| Diagram::new(scene, query, lookup, area.as_size()).shows_all_closest();
+    let needs_room =
+        || canvas.layout.picture.is_some() || scene.spotlight.is_some() && !shows_closest(rest) && shows_closest(area);
+    let is_told_elsewhere = scene.hides.narration || is_described_by_caption(scene, query) && needs_room();
+    let area = if is_told_elsewhere { area } else { canvas.write_above(area, sentences) };
+    draw_diagram(canvas, area, scene, query)
 }
 
 /// Returns whether a script's caption and the diagram make the narration redundant.
@@ -79,12 +84,17 @@ fn is_described_by_caption(scene: &Scene, query: &Query) -> bool {
 pub(crate) fn draw_diagram(canvas: &mut Canvas, area: Rect, scene: &Scene, query: &Query) -> Legend {
     let Some(lookup) = query.lookup() else { return Legend::default() };
     let essential = if canvas.layout.puts_peers_first(scene) { essential_height(scene, query, lookup) } else { 0 };
-    let has_titles =
-        area.height >= essential || area.height >= MIN_HEIGHT_TO_KEEP_TITLES && area.height + 1 < essential;
     canvas.lacks_rows = essential > area.height + 1;
 
+    let with_titles = Diagram::new(scene, query, lookup, area.as_size());
+    let without_titles = || Diagram::without_titles(scene, query, lookup, area.as_size());
+    let hides_essential = area.height < essential && (area.height < MIN_HEIGHT_TO_KEEP_TITLES || !canvas.lacks_rows);
+    let is_described = canvas.layout.picture.is_some() && query.finished.is_some();
+    let hides_closest = is_described && !with_titles.shows_all_closest() && without_titles().shows_all_closest();
+    let has_titles = !(hides_essential || hides_closest);
+
+    let diagram = if has_titles { with_titles } else { without_titles() };
     let (titles, body) = split_top(area, has_titles.into());
-    let diagram = Diagram::new(scene, query, lookup, Size::new(area.width, area.height + u16::from(!has_titles)));
     diagram.draw_titles(canvas, titles);
     diagram.draw_rows(canvas, body);
     diagram.legend()
@@ -101,8 +111,14 @@ pub(crate) fn least_height(peer_count: usize) -> u16 {
     if full <= MIN_SPACIOUS_HEIGHT { full - 1 } else { full }
 }
 
-/// Draws the sentences about a lookup, and returns the area below them.
-fn draw_sentences(canvas: &mut Canvas, area: Rect, scene: &Scene, query: &Query, lookup: &Lookup) -> Rect {
+/// Returns the lines above the diagram, including blank ones that keep it in place.
+fn fit_sentences(
+    scene: &Scene,
+    query: &Query,
+    lookup: &Lookup,
+    area: Rect,
+    puts_peers_first: bool,
+) -> Vec<Line<'static>> {
     let is_spacious = area.height >= MIN_SPACIOUS_HEIGHT;
     // A third line is worth more than the outermost row of the diagram.
     let max_lines = if is_spacious {
@@ -112,13 +128,11 @@ fn draw_sentences(canvas: &mut Canvas, area: Rect, scene: &Scene, query: &Query,
         let unused = if query.finished.is_some() { unused } else { 0 };
         (area.height / 4).max(unused).clamp(MIN_SENTENCE_LINES, RESERVED_SENTENCE_LINES)
     };
-    let max_lines = spare_lines(scene, query, lookup, area, canvas.layout.puts_peers_first(scene))
-        .map_or(max_lines, |spare| spare.min(max_lines));
-    let lines = sentence_lines(scene, query, lookup, padded(area).width, max_lines);
-    let height = to_u16(lines.len()).max(max_lines.min(RESERVED_SENTENCE_LINES));
-    let (top, rest) = split_top(area, height);
-    canvas.write_lines(padded(top), lines);
-    rest
+    let max_lines =
+        spare_lines(scene, query, lookup, area, puts_peers_first).map_or(max_lines, |spare| spare.min(max_lines));
+    let mut lines = sentence_lines(scene, query, lookup, area.width, max_lines);
+    lines.resize(lines.len().max(max_lines.min(RESERVED_SENTENCE_LINES).into()), Line::default());
+    lines
 }
 
 /// Returns the lines that the sentences may take if they give way to the holders and the path.
@@ -132,7 +146,7 @@ fn spare_lines(scene: &Scene, query: &Query, lookup: &Lookup, area: Rect, puts_p
         (Some(_), true) => Some(spare().max(1)),
         (None, true) => {
             let headline = narration::sentences(scene, query, lookup).into_iter().next()?;
-            Some(spare().max(to_u16(text::wrap(&headline.content, padded(area).width.into()).len())))
+            Some(spare().max(to_u16(text::wrap(&headline.content, area.width.into()).len())))
         }
     }
 }

@@ -76,6 +76,13 @@ pub(crate) struct Diagram<'a> {
     bars: Bars<'a>,
 }
 
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Titles {
+    Shown,
+    /// The ranks are then left out, because nothing else says what their numbers mean.
+    Hidden,
+}
+
 /// One line of the screen, addressed by the columns of the diagram.
 struct Pen<'c, 'a, 'b> {
     canvas: &'c mut Canvas<'a, 'b>,
@@ -105,11 +112,21 @@ impl Pen<'_, '_, '_> {
 impl<'a> Diagram<'a> {
     /// Lays out the diagram so that it fits into `size`, including the line of titles.
     pub(crate) fn new(scene: &'a Scene<'a>, query: &'a Query, lookup: &'a Lookup, size: Size) -> Self {
+        Self::arrange(scene, query, lookup, size, Titles::Shown)
+    }
+
+    /// Gives the line of titles to the peers.
+    pub(super) fn without_titles(scene: &'a Scene<'a>, query: &'a Query, lookup: &'a Lookup, size: Size) -> Self {
+        Self::arrange(scene, query, lookup, Size { height: size.height + 1, ..size }, Titles::Hidden)
+    }
+
+    fn arrange(scene: &'a Scene<'a>, query: &'a Query, lookup: &'a Lookup, size: Size, titles: Titles) -> Self {
         let mut rows = Rows::new(scene, query, lookup);
         let Scene { state, demo, ui, .. } = *scene;
         let guess = scene.guess(query);
         let is_crowded = rows.peers.len() + LINES_BESIDE_PEERS > size.height.into();
-        if size.height < MIN_HEIGHT_FOR_DIVIDER && is_crowded && guess.is_none() {
+        let is_low = titles == Titles::Hidden || size.height < MIN_HEIGHT_FOR_DIVIDER;
+        if is_low && is_crowded && guess.is_none() {
             rows.remove_divider();
         }
         let peers = std::mem::take(&mut rows.peers);
@@ -150,13 +167,13 @@ impl<'a> Diagram<'a> {
                 0
             },
             has_values: !query.values.is_empty(),
-            has_ranks: ui.top_page().is_some() && shown().any(|row| row.rank.is_some()),
+            has_ranks: titles == Titles::Shown && ui.top_page().is_some() && shown().any(|row| row.rank.is_some()),
             has_chains: state.session.disjoint_paths && hops > 1,
             has_times: query.requests > 0 && !scene.hides.extras,
         };
         let mut layout = Layout::diagram(needs, size.width.into());
         let ranks = || shown().filter_map(|row| row.rank);
-        if rows.divider.is_none() && ranks().max() > Some(ranks().count()) {
+        if titles == Titles::Shown && rows.divider.is_none() && ranks().max() > Some(ranks().count()) {
             layout = layout.with_ranks_if_room(needs, size.width.into());
         }
         if ui.lookup_view() == LookupView::Timeline {
@@ -180,6 +197,11 @@ impl<'a> Diagram<'a> {
     /// Returns the peer in each line below the titles, if the line has one that the lookup knows.
     pub(crate) fn line_peers(&self) -> impl Iterator<Item = Option<PeerId>> {
         self.entries.iter().map(|entry| Some(entry.row()?.peer?.id))
+    }
+
+    /// Returns whether each of the k closest peers has a row.
+    pub(super) fn shows_all_closest(&self) -> bool {
+        self.entries.iter().filter_map(|entry| entry.row()?.rank).count() == self.lookup.num_results
     }
 
     pub(super) fn draw_rows(&self, canvas: &mut Canvas, body: Rect) {
@@ -391,6 +413,9 @@ impl<'a> Diagram<'a> {
         let right = path_columns.end + 1;
         let fits_right = |label: &str| self.rows.needs_long_label && right + label.len() < self.layout.result.end;
         let mut print = |x: usize, label: String| pen.print(x, &[Span::styled(label, self.scene.theme.strong)]);
+        let with_failures = self.rows.format_failures().map(|failures| format!("{long}, {failures}"));
+        let fits = |label: &&String| label.len() < path_columns.start || fits_right(label);
+        let long = with_failures.as_ref().filter(fits).unwrap_or(long);
         if long.len() < path_columns.start {
             print(0, format!("{long} "));
         } else if fits_right(long) {

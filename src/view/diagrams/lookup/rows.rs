@@ -62,6 +62,8 @@ pub(super) struct Rows<'a> {
     pub(super) divider: Option<[String; 2]>,
     /// Whether more rows are below the divider than its short label says.
     pub(super) needs_long_label: bool,
+    /// How many of those rows are peers that were queried in vain.
+    failure_count: usize,
     /// The highlighted chain of referrals, starting with hop 1.
     pub(super) path: Vec<PeerId>,
     pub(super) own_status: Option<Status>,
@@ -109,6 +111,7 @@ impl<'a> Rows<'a> {
 
         let mut rows = Self {
             needs_long_label: false,
+            failure_count: 0,
             peers,
             is_search_over,
             divider: boundary.map(|_| divider_labels(lookup.num_results, is_search_over)),
@@ -128,11 +131,19 @@ impl<'a> Rows<'a> {
         if scene.ui.top_page().is_none() {
             rows.peers.retain(|row| row.importance >= Importance::Cause || row.status.words != status::NOT_NEEDED);
         }
-        rows.needs_long_label = rows.peers.iter().any(|row| row.is_below_divider && row.rank.is_none());
+        let unranked = || rows.peers.iter().filter(|row| row.is_below_divider && row.rank.is_none());
+        rows.needs_long_label = unranked().next().is_some();
+        rows.failure_count = unranked().filter(|row| row.was_queried()).count();
         if let Some(guess) = scene.guess(query) {
             rows.add_guess(scene, guess);
         }
         rows
+    }
+
+    /// Returns what follows the divider's long label if some peers below it did not respond.
+    pub(super) fn format_failures(&self) -> Option<String> {
+        let verb = if self.is_search_over { "" } else { " respond" };
+        (self.failure_count > 0).then(|| format!("{} that did not{verb}", self.failure_count))
     }
 
     /// In a large network, the other candidates would only distract. The query's page still has them.

@@ -450,6 +450,16 @@ mod slow {
         play_until(&mut session, "reports success");
         session.type_line("1");
         session.wait_for_screen("the rows of the sybils", |screen| screen.matches("discarded°").count() == 4);
+        play_until(&mut session, "were all liars");
+        for (rows, columns, layout) in [(15, 147, "╮╭ F4 Queries"), (30, 120, "╭ Lesson")] {
+            session.resize(rows, columns);
+            session.wait_for_screen("the four closest liars", |screen| {
+                let top = screen.lines().nth(1).unwrap_or_default();
+                let is_redrawn = top.contains(layout) && top.ends_with('╮');
+                let closest = screen.lines().filter(|row| row.contains("│ 0011 ") && row.contains("liar°"));
+                is_redrawn && closest.count() == 4
+            });
+        }
         session.quit();
 
         let mut session = play_to_end("attack", "8", Viewer::AlwaysRight, &headless_output);

@@ -577,3 +577,24 @@ fn this_node_is_sorted_below_farther_peers() {
     let (above, _) = pane.split_once("@ you").expect("this node should have a row");
     assert_shows(above, &format!("● {} ", simulation.world.name(&farthest)));
 }
+
+#[test]
+fn ranks_appear_only_below_their_title() {
+    let world = done().with_pane(Pane::Queries);
+    let has_rank = |row: &str| row.split_whitespace().nth(1) == Some("1") && row.contains('■');
+    for width in [73, 100] {
+        for height in 14..20 {
+            let screen = world.screen(width, height);
+            assert_eq!(screen.lines().any(has_rank), screen.contains("rank"), "{screen}");
+        }
+    }
+}
+
+#[test]
+fn divider_also_counts_the_peers_below_it_that_did_not_respond() {
+    let screen = done().at_prompt().screen(200, 70);
+    let (_, below) = screen.split_once("20 closest that responded").expect("the diagram has a divider");
+    let (rows, _) = below.split_once("◆ key  hash").expect("the diagram ends with the key");
+    let failures = rows.matches("connection closed").count();
+    assert_shows(&screen, &format!("20 closest that responded, {failures} that did not "));
+}
