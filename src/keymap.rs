@@ -178,12 +178,21 @@ impl Hint {
         Self { key, label }
     }
 
-    /// Returns whether the hint stays in a footer that is too narrow for all of them.
-    pub fn is_essential(self) -> bool {
+    fn is_essential(self) -> bool {
         LEADING_HINTS.contains(&self.label)
             || EXIT_HINTS.contains(&self.label)
             || matches!(self.label, HintLabel::Help | HintLabel::Explain | HintLabel::Glossary | HintLabel::Clear)
     }
+}
+
+/// Returns the index of the hint to leave out of a footer that is too narrow, unless all of them are essential.
+pub fn least_useful_hint(hints: &[Hint], ui: &Ui) -> Option<usize> {
+    let last = hints.iter().rposition(|hint| !hint.is_essential())?;
+    // A recording is of little use without its playback keys.
+    if ui.is_replay() && REPLAY_HINTS.contains(&hints[last].label) {
+        return hints.iter().rposition(|hint| matches!(hint.label, HintLabel::Help | HintLabel::Back)).or(Some(last));
+    }
+    Some(last)
 }
 
 /// Returns the hints that are most relevant to the current focus.

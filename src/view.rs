@@ -26,8 +26,7 @@
 //! | any | `--present`, at the prompt or in a guess | `Presentation`: a caption and one diagram |
 //! | *large*: at least 80×20 | a caption is about one pane, and the window is under 110 columns or 30 rows | `Picture`: that pane alone |
 //! | large | any other | `Stacked`; a page or a zoomed pane covers the body |
-//! | *wide and low*: at least 110×12, without `--present` | F6, F7 or F8 | `FullWidth`: that pane alone |
-//! | wide and low | a zoomed pane, or a page that no caption is about | `Tabs` |
+//! | *wide and low*: at least 110×12, without `--present` | F6 to F8, a zoomed pane, or a page that no caption is about | `FullWidth`: that pane or page alone |
 //! | wide and low | a caption, unless the user is in a list | `CaptionColumn`: the caption left, its picture right |
 //! | wide and low | any other | `Columns`: the lists and the console left, Queries right |
 //! | *small*: any other | any | `Tabs`: one pane at a time |
@@ -106,9 +105,8 @@ fn choose_layout(window: Rect, scene: &Scene) -> Layout {
         _ if presentation::is_shown(ui) => Arrangement::Presentation,
         WindowClass::Large if picture.is_some() => Arrangement::Picture,
         WindowClass::Large => Arrangement::Stacked,
-        WindowClass::WideAndLow if ui.pane().is_full_screen() && ui.top_page().is_none() => Arrangement::FullWidth,
-        WindowClass::WideAndLow if is_body_covered(ui) && !is_page_a_picture(scene) => Arrangement::Tabs,
-        WindowClass::WideAndLow if card::has_caption(scene) && !panes::is_list_focused(scene) => {
+        WindowClass::WideAndLow if is_body_covered(ui) && !is_page_a_picture(scene) => Arrangement::FullWidth,
+        WindowClass::WideAndLow if card::has_caption(scene) && !panes::is_list_browsed(scene) => {
             Arrangement::CaptionColumn
         }
         WindowClass::WideAndLow => Arrangement::Columns,
@@ -188,8 +186,17 @@ fn borrowed_rows(window: Rect, heights: Heights, divide: fn(Rect, Heights) -> Ar
 
 fn divide_into_columns(window: Rect, scene: &Scene) -> Areas {
     let header = header::height(scene, window.width);
-    let card = card::height_in_column(scene, areas::side_width(window));
-    Areas::columns(window, Heights { header, card, notice: 0 }, card::has_caption(scene))
+    let width = areas::side_width(window);
+    let card = card::height_in_column(scene, width);
+    let areas = Areas::columns(window, Heights { header, card, notice: 0 }, card::has_caption(scene));
+
+    // Only the advice after a failure moves a border.
+    let usual = areas.notices();
+    if notices::problem_height(scene, usual.width - 2, window.height) <= usual.height {
+        return areas;
+    }
+    let caption = if card::has_caption(scene) { card } else { 0 };
+    areas.with_room_for_notice(notices::problem_height(scene, width - 2, window.height), caption)
 }
 
 fn draw_all_panes(canvas: &mut Canvas, areas: &Areas, pane_areas: &PaneAreas, scene: &Scene) {

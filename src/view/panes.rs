@@ -36,8 +36,13 @@ pub(super) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene, pane: Pane) {
     }
 }
 
-pub(super) fn is_list_focused(scene: &Scene) -> bool {
-    frame::has_focus(scene, Pane::Peers) || frame::has_focus(scene, Pane::Buckets)
+/// Returns whether the user is looking through the peers or the buckets.
+pub(super) fn is_list_browsed(scene: &Scene) -> bool {
+    let ui = scene.ui;
+    let has_focus = frame::has_focus(scene, Pane::Peers) || frame::has_focus(scene, Pane::Buckets);
+    // A replay starts with the focus on the peers, so there the focus alone says nothing.
+    let is_in_use = ui.selected_row(ui.pane()).is_some() || !ui.filter().is_empty() || ui.explained_topic().is_some();
+    has_focus && (is_in_use || !ui.is_replay())
 }
 
 /// Divides the body of a window that is tall enough to stack the lists.

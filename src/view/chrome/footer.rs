@@ -23,7 +23,7 @@ pub(crate) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene) {
     let mut hints = keymap::footer_hints(scene.ui, scene.state, scene.demo);
     let hint_width = |hint: &Hint| text::width(hint.key) + 1 + <&str>::from(hint.label).len() + 2;
     while hints.iter().map(hint_width).sum::<usize>() > usize::from(area.width) + 2
-        && let Some(index) = hints.iter().rposition(|hint| !hint.is_essential())
+        && let Some(index) = keymap::least_useful_hint(&hints, scene.ui)
     {
         hints.remove(index);
     }

@@ -104,6 +104,12 @@ pub(crate) fn newest_height(scene: &Scene, width: u16, max_lines: u16) -> u16 {
     to_u16(lines.len())
 }
 
+/// Returns how many lines the newest notice needs if it is a problem, or else 0.
+pub(crate) fn problem_height(scene: &Scene, width: u16, max_lines: u16) -> u16 {
+    let Some((message, tone @ Tone::Problem)) = messages(scene).next() else { return 0 };
+    to_u16(fit_notice(scene, &message, tone, width.into(), max_lines.into()).len())
+}
+
 /// Returns the lines that the notices may take from an enlarged picture. The caption of a slide states the result
 /// itself, and during a query, the last result is stale.
 pub(crate) fn height_below_picture(scene: &Scene, width: u16) -> u16 {

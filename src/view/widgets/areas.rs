@@ -2,7 +2,7 @@
 
 use std::ops::RangeInclusive;
 
-use ratatui::layout::{Constraint, Layout, Rect};
+use ratatui::layout::{Constraint, Layout, Margin, Rect};
 
 use super::{
     canvas::{split_left, split_top},
@@ -15,6 +15,8 @@ pub(crate) const MIN_LIST_WIDTH: u16 = 30;
 const MAX_LIST_WIDTH: u16 = 56;
 /// The lists keep this height before the console gets a frame.
 const MIN_SIDE_HEIGHT: u16 = TABLE_OVERHEAD + 4;
+/// They keep this height whatever the console needs.
+const SQUEEZED_SIDE_HEIGHT: u16 = TABLE_OVERHEAD + 1;
 /// A frame, two lines of notices and the prompt.
 const FRAMED_CONSOLE_HEIGHT: u16 = 5;
 const MIN_CONSOLE_HEIGHT: u16 = 2;
@@ -78,7 +80,7 @@ pub(crate) fn usual_body_height(window: Rect) -> u16 {
 }
 
 impl Areas {
-    /// Gives the body the whole height on the right. No result changes a height.
+    /// Gives the body the whole height on the right.
     ///
     /// A card that is a caption takes the place of the lists, and any other card stands above them.
     pub(crate) fn columns(window: Rect, heights: Heights, has_caption: bool) -> Self {
@@ -99,6 +101,24 @@ impl Areas {
         Self { header, tabs: Rect::default(), card, side, body, console, is_console_framed, footer }
     }
 
+    /// Makes room for a notice in the left column. The console drops its frame, then takes rows from the lists or the
+    /// blank ones of a caption, and last the footer.
+    pub(crate) fn with_room_for_notice(self, notice_height: u16, caption_height: u16) -> Self {
+        let needed = self.console.height.max(notice_height + 1);
+        let spare = self.side.height.saturating_sub(caption_height.max(SQUEEZED_SIDE_HEIGHT));
+        let column = Rect { height: self.side.height + self.console.height + self.footer.height, ..self.side };
+        let (side, rest) = split_top(column, self.side.height - spare.min(needed - self.console.height));
+        let (console, footer) = split_top(rest, needed);
+        Self { side, console, footer, is_console_framed: false, ..self }
+    }
+
+    /// Returns the part of the console above the prompt.
+    pub(crate) fn notices(&self) -> Rect {
+        let border = u16::from(self.is_console_framed);
+        let inside = self.console.inner(Margin::new(border, border));
+        split_top(inside, inside.height.saturating_sub(1)).0
+    }
+
     /// Leaves as many lines as possible to the body. The console has no frame.
     pub(crate) fn picture(window: Rect, heights: Heights) -> Self {
         let [header, card, body, console] = Layout::vertical([
@@ -111,7 +131,7 @@ impl Areas {
         Self { header, card, body, console, ..Self::default() }
     }
 
-    /// Gives the whole width of a wide, low window to a pane that needs no tab, because the header has its key.
+    /// Gives the whole width of a wide, low window to one pane or page.
     pub(crate) fn full_width(window: Rect, heights: Heights) -> Self {
         let (rest, footer) = split_top(window, window.height - 1);
         Self { footer, ..Self::picture(rest, Heights { notice: heights.notice.max(1), ..heights }) }

@@ -66,7 +66,7 @@ impl Layout {
     }
 
     pub(crate) fn has_tabs(self) -> bool {
-        self.arrangement == Arrangement::Tabs && self.class == WindowClass::Small
+        self.arrangement == Arrangement::Tabs
     }
 
     /// Returns whether even a caption or a pane of few rows gets a frame.

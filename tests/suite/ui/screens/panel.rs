@@ -1,7 +1,7 @@
 //! A wide, low window, such as the terminal panel of an editor.
 
 use crossterm::event::KeyCode;
-use kadscope_engine::event::{CommandId, CommandReply};
+use kadscope_engine::event::{Caption, CommandId, CommandReply, verdict::OutcomeCode};
 
 use super::*;
 
@@ -57,14 +57,70 @@ fn long_caption_takes_the_frame_of_the_command_pane() {
     assert_hides(&screen, "╭ Command");
 }
 
+fn with_result(code: OutcomeCode, word_count: usize) -> World {
+    let mut world = panes::lan(1..=2);
+    let answer = CommandReply::new(code, format!("{}advice", "word ".repeat(word_count)));
+    world.apply(80.0, Event::CommandFinished { command_id: CommandId(1), answer });
+    world
+}
+
 #[test]
 fn long_result_moves_no_border() {
-    let mut world = panes::lan(1..=2);
-    let before = panel(&world).pane_area(Pane::Peers);
-    let answer = CommandReply::failed("word ".repeat(100));
-    world.apply(80.0, Event::CommandFinished { command_id: CommandId(1), answer });
-    assert_shows(&panel(&world).text(), "(F5 shows all)");
-    assert_eq!(panel(&world).pane_area(Pane::Peers), before);
+    let frame = panel(&with_result(OutcomeCode::Ok, 100));
+    assert_shows(&frame.text(), "(F5 shows all)");
+    assert_shows(&frame.text(), "╭ Command");
+    assert_eq!(frame.pane_area(Pane::Peers), panel(&panes::lan(1..=2)).pane_area(Pane::Peers));
+}
+
+#[test]
+fn advice_after_a_failure_takes_the_frame_and_then_rows_of_the_lists() {
+    let short = panel(&with_result(OutcomeCode::Failed, 10));
+    assert_shows(&short.text(), "╭ Command");
+
+    let longer = panel(&with_result(OutcomeCode::Failed, 40));
+    assert_shows(&longer.text(), "advice");
+    assert_eq!(longer.pane_area(Pane::Peers), short.pane_area(Pane::Peers));
+
+    for (width, height, word_count, end) in
+        [(147, 15, 90, "advice"), (110, 12, 50, "advice"), (110, 12, 90, "shows all")]
+    {
+        let frame = with_result(OutcomeCode::Failed, word_count).draw(width, height, &Theme::color());
+        assert_shows(&frame.text(), end);
+        assert_shows(&frame.pane_text(Pane::Peers), "│ ● ");
+    }
+}
+
+fn replay() -> World {
+    let source = kadscope::ui::Source::Recording(PlaybackState::default());
+    demo_network(60).with_options(UiOptions { source, ..UiOptions::default() })
+}
+
+#[test]
+fn replay_shows_its_caption_until_a_row_is_selected() {
+    let mut world = replay();
+    world.demo.caption = Caption { text: "A caption.".to_owned(), ..Caption::default() };
+    assert_shows(&panel(&world).text(), "A caption.");
+
+    world.press(KeyCode::Down);
+    assert_shows(&panel(&world).text(), "F2 Peers");
+    world.press(KeyCode::Esc);
+    assert_shows(&panel(&world).text(), "A caption.");
+}
+
+#[test]
+fn narrow_footer_of_a_replay_keeps_its_playback_keys() {
+    assert_shows(&replay().screen(110, 12), "Space play  ←→ event  () query");
+    assert_shows(&replay().screen(80, 24), "F1 help  Esc back");
+}
+
+#[test]
+fn help_and_log_get_as_many_rows_as_the_network() {
+    let world = panes::lan(1..=2);
+    let network = panel(&world.clone().with_pane(Pane::Nodes)).pane_area(Pane::Nodes);
+    for page in [Page::Help { topic: None }, Page::Notices] {
+        let frame = panel(&world.clone().with_page(page));
+        assert!(frame.drawn.click_targets.contains(&(network, ClickTarget::Page)), "{}", frame.text());
+    }
 }
 
 #[test]
