@@ -20,6 +20,7 @@ const MAX_FOOTER_HINTS: usize = 6;
 const LEADING_HINTS: &[HintLabel] = &[
     HintLabel::Unfreeze,
     HintLabel::Next,
+    HintLabel::Tour,
     HintLabel::Step,
     HintLabel::Play,
     HintLabel::PausePlayback,
@@ -397,6 +398,7 @@ fn normalize_key(key: &KeyEvent, platform: Platform) -> (KeyCode, KeyModifiers) 
 fn current_label(label: HintLabel, ui: &Ui, state: &State) -> HintLabel {
     match label {
         HintLabel::Pause if state.paused.is_some() => HintLabel::Resume,
+        HintLabel::Next if ui.is_tour_offered() => HintLabel::Tour,
         HintLabel::Freeze if ui.is_frozen() => HintLabel::Unfreeze,
         HintLabel::Play => match ui.playback() {
             Some(replay) if replay.is_disconnected() => HintLabel::Connect,
@@ -440,6 +442,8 @@ pub enum HintLabel {
     View,
     /// Continues a script.
     Next,
+    /// Begins the tour.
+    Tour,
     #[strum(serialize = "next pane")]
     NextPane,
     Network,

@@ -223,7 +223,7 @@ fn draw_single_body(canvas: &mut Canvas, areas: &Areas, scene: &Scene) {
 fn draw_top(canvas: &mut Canvas, areas: &Areas, scene: &Scene) {
     header::draw(canvas, areas.header, scene);
     tabs::draw_tabs(canvas, areas.tabs, scene);
-    card::draw(canvas, areas.card, scene);
+    card::draw(canvas, areas.card, scene, &footer::displaced_hints(areas.footer, scene));
 }
 
 /// Draws what must follow the body, which the completion menu and the overlay cover.

@@ -57,6 +57,11 @@ impl Ui {
         self.script.as_ref().is_some_and(|script| script.is_tour() && !script.is_suspended())
     }
 
+    /// Returns whether the tour is open, but the user has not begun it.
+    pub fn is_tour_offered(&self) -> bool {
+        self.active_script().is_some_and(Script::is_offered_tour)
+    }
+
     /// Returns whether a script has paused the queries in order to step through one.
     pub fn is_script_stepping(&self) -> bool {
         self.shown_script().is_some_and(Script::has_paused)
@@ -391,7 +396,7 @@ impl Ui {
 
     /// The first captions of the tour point at nodes that do not have its value yet.
     fn check_tour_key(&mut self, state: &State, demo: &DemoNetwork) {
-        if let Some(script) = self.script.as_mut().filter(|script| script.is_offered_tour())
+        if let Some(script) = self.script.as_mut().filter(|script| script.is_before_tour_put())
             && let Some(record) = script.upcoming_record()
             && (state.records.find_value(&record.key).is_some()
                 || demo.holders(record.kind, &record.key).next().is_some())

@@ -73,7 +73,8 @@ pub(super) fn draw_spotlight(canvas: &mut Canvas, area: Rect, scene: &Scene) {
 /// Draws the peers, the routing table and the queries. A script dims those that it is not about.
 pub(super) fn draw_all(canvas: &mut Canvas, areas: &PaneAreas, scene: &Scene) {
     previews::draw(canvas, areas, scene);
-    let spotlight = scene.spotlight.unwrap_or(Spotlight::All);
+    // The first caption of the tour is about the whole screen.
+    let spotlight = scene.spotlight.filter(|_| !scene.ui.is_tour_offered()).unwrap_or(Spotlight::All);
     for (pane, area) in [(Pane::Peers, areas.peers), (Pane::Buckets, areas.buckets), (Pane::Queries, areas.queries)] {
         draw(canvas, area, scene, pane);
         if !spotlight.includes(pane) {

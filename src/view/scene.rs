@@ -17,6 +17,8 @@ use kadscope_engine::{
 
 const MAX_SMALL_NETWORK: usize = 16;
 const NODES_PER_STEP: usize = 4;
+/// How many empty buckets a node shows while it is alone.
+pub(super) const LONE_BUCKETS: u16 = 4;
 
 /// Everything that a frame is drawn from.
 #[derive(Clone, Copy)]
@@ -29,11 +31,26 @@ pub struct Scene<'a> {
     pub(super) hides: Hidden,
     /// The panes or the figure that a caption refers to.
     pub(super) spotlight: Option<Spotlight>,
+    /// Whether the frame is saved as text, which loses its styles.
+    pub(super) is_text_capture: bool,
 }
 
 impl<'a> Scene<'a> {
     pub fn new(state: &'a State, demo: &'a DemoNetwork, ui: &'a Ui, theme: &'a Theme, now: Timestamp) -> Self {
-        Self { state, demo, ui, theme, now, hides: Hidden::new(state, demo, ui), spotlight: ui.spotlight(state) }
+        Self {
+            state,
+            demo,
+            ui,
+            theme,
+            now,
+            hides: Hidden::new(state, demo, ui),
+            spotlight: ui.spotlight(state),
+            is_text_capture: false,
+        }
+    }
+
+    pub(super) fn shows_color(&self) -> bool {
+        self.theme.has_color && !self.is_text_capture
     }
 
     /// Returns the number of nodes to lay out for, if each can have a row. Outside a demo, it grows in coarse steps.
@@ -47,6 +64,13 @@ impl<'a> Scene<'a> {
             (state.peak_table_size + 1).next_multiple_of(NODES_PER_STEP)
         };
         (size <= MAX_SMALL_NETWORK).then_some(size)
+    }
+
+    /// Returns whether this is a regular kadscope node that knows no other.
+    pub(super) fn is_alone(&self) -> bool {
+        let state = self.state;
+        let is_regular = !state.session.is_demo() && state.explain_empty_program_table().is_none();
+        state.peers.is_empty() && state.buckets.entry_count() == 0 && is_regular
     }
 
     /// Returns the guess about the next step of `query`, if one is open.

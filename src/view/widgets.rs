@@ -16,6 +16,7 @@ pub(super) mod notice;
 pub(super) mod page_writer;
 pub(super) mod peer_status;
 pub(super) mod picture;
+pub(super) mod prose;
 pub(super) mod pulse;
 pub(super) mod query_status;
 pub(super) mod request_status;

@@ -108,7 +108,7 @@ pub struct Script {
     origin: ScriptOrigin,
     phase: Phase,
     /// Whether any of the script's commands has run.
-    has_begun: bool,
+    has_run_command: bool,
     /// Feedback on the user's last guess or quiz answer.
     feedback: String,
     /// The quiz that the next query answers.
@@ -519,9 +519,6 @@ impl Script {
 
     /// Returns whether a typed command is the suggested one. The tour and the lessons also accept other spellings.
     pub(in crate::ui) fn is_suggestion(&self, line: &str, command: &Command) -> bool {
-        if self.is_offered_tour() {
-            return false;
-        }
         let Some(suggested) = self.suggested_command() else { return false };
         suggested == line || self.is_built_in() && self.current_cue().and_then(Cue::command).as_ref() == Some(command)
     }
@@ -574,9 +571,14 @@ impl Script {
         CuePosition { number: (self.cue_index + 1).min(total), total }
     }
 
-    /// Returns whether this is the guided tour, and the user has not started it with Enter.
+    /// Returns whether this is the guided tour, and the user has not gone past its first slide.
     pub fn is_offered_tour(&self) -> bool {
-        self.origin == ScriptOrigin::Tour && !self.has_begun
+        self.origin == ScriptOrigin::Tour && self.cue_index == 0
+    }
+
+    /// Returns whether this is the guided tour, and it has not tried to store its value yet.
+    pub(super) fn is_before_tour_put(&self) -> bool {
+        self.origin == ScriptOrigin::Tour && !self.has_run_command
     }
 
     /// Returns whether this is the guided tour and it has not reached its end.
@@ -761,7 +763,7 @@ impl Script {
 
     pub(super) fn begin_cue(&mut self, now: Timestamp) {
         self.resume(now);
-        self.has_begun = true;
+        self.has_run_command = true;
     }
 
     /// Checks the user's answer to a quiz and advances. Without an answer, it only reveals the solution.

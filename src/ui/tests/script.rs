@@ -227,7 +227,10 @@ fn late_report_of_step_does_not_pause_again() {
 #[test]
 fn only_enter_starts_the_tour() {
     let mut harness = Harness::playing(Script::tour(&Key::new("other").position()));
-    let suggested = harness.ui.suggested_script_line().expect("the tour should start with a command").to_owned();
+    let suggested = {
+        let record = harness.ui.script().and_then(Script::upcoming_record).expect("the tour stores a value");
+        format!("put {} hello", record.key)
+    };
     harness.perform(Action::Paste(suggested.clone()));
     assert_eq!(harness.perform(Action::Submit), [suggested.as_str()], "a typed query is not paused");
     assert!(!harness.ui.is_in_tour());
@@ -236,6 +239,8 @@ fn only_enter_starts_the_tour() {
     harness.finish_query(1);
     assert_eq!(harness.press_enter(), NO_COMMANDS, "Enter only shows the first caption");
     assert!(harness.ui.is_in_tour());
+    assert!(harness.ui.is_tour_offered());
+    assert_eq!(harness.press_enter(), NO_COMMANDS);
     assert_eq!(harness.ui.suggested_script_line(), Some(suggested.as_str()));
 }
 
@@ -352,9 +357,8 @@ fn tour_begins_with_key_far_from_this_node() {
     for seed in 0..20 {
         let me = Key::new(format!("node {seed}")).position();
         let script = Script::tour(&me);
-        let line = script.current_cue().expect("the tour should start with a command").line.clone();
-        let key = line.split(' ').nth(1).expect("put KEY VALUE");
-        assert_eq!(Key::new(key).position().common_prefix(&me), 0, "{line}");
+        let key = script.upcoming_record().expect("the tour stores a value").key;
+        assert_eq!(key.position().common_prefix(&me), 0, "{key}");
     }
 }
 

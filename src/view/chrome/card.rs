@@ -7,6 +7,7 @@ use ratatui::{
 };
 
 use crate::{
+    keymap::Hint,
     script::variables,
     ui::{Cue, Focus, Progress, Script},
     view::{
@@ -99,7 +100,7 @@ impl Card {
             return (!caption.is_empty()).then_some(card);
         }
 
-        let script = scene.ui.active_script()?;
+        let script = scene.ui.shown_script()?;
         let text = match script.stepped_query(scene.state) {
             Some(query) if script.is_tour() => {
                 vec![Span::styled(lookup::tour_caption(scene, query), scene.theme.strong)]
@@ -152,8 +153,9 @@ fn markup_style(span: &CaptionSpan, theme: &Theme) -> Style {
     style
 }
 
+/// Returns the script that has a banner in place of its card. A tour that is only offered has neither.
 fn suspended_script<'a>(scene: &Scene<'a>) -> Option<&'a Script> {
-    scene.ui.active_script().filter(|script| script.is_suspended())
+    scene.ui.active_script().filter(|script| script.is_suspended() && !script.is_offered_tour())
 }
 
 /// Returns the number of lines that the card takes in a window, or 0 if there is no card.
@@ -186,7 +188,8 @@ pub(crate) fn height_in_column(scene: &Scene, width: u16) -> u16 {
     Card::new(scene).map_or(0, |card| to_u16(line::wrap(&card.text, text_width, usize::MAX).len() + 2))
 }
 
-pub(crate) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene) {
+/// Draws the card. Its frame also names the `extra_hints` that fit.
+pub(crate) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene, extra_hints: &[Hint]) {
     if area.is_empty() {
         return;
     }
@@ -215,7 +218,10 @@ pub(crate) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene) {
     }
     card.draw_text(canvas, inside);
 
-    let hints = key_hints(scene);
+    let fitting = (0..extra_hints.len())
+        .map(|dropped| key_hints(scene, &extra_hints[dropped..]))
+        .find(|hints| hints.width() + 4 <= area.width.into());
+    let hints = fitting.unwrap_or_else(|| key_hints(scene, &[]));
     if !hints.spans.is_empty() {
         let x = area.right().saturating_sub(to_u16(hints.width()) + 3);
         frame::print_on_border(canvas, area, x, area.bottom() - 1, hints.spans);
@@ -235,12 +241,9 @@ fn wrapped_banner(scene: &Scene, script: &Script, width: u16) -> Vec<Line<'stati
 /// Says how to return to a suspended script. `place` says where to press Enter.
 fn banner(scene: &Scene, script: &Script, place: &str) -> Line<'static> {
     let theme = scene.theme;
-    let to_tour = format!("{place} for a guided tour.");
     let to_resume = format!("{place} to resume, or ");
     let keys: &[(&'static str, &str)] = if scene.ui.focus() != Focus::Prompt {
         &[("Esc", " to reach the prompt.")]
-    } else if script.is_offered_tour() {
-        &[("Enter", &to_tour)]
     } else if script.deviation().is_some() {
         &[("Enter", " for your options.")]
     } else if script.is_at_end() {
@@ -253,11 +256,7 @@ fn banner(scene: &Scene, script: &Script, place: &str) -> Line<'static> {
         None if script.is_at_end() => "finished".to_owned(),
         None => "paused".to_owned(),
     };
-    let headline = if script.is_offered_tour() {
-        "New here? ".to_owned()
-    } else {
-        format!("{} {status}. ", uppercase_first(script.kind()))
-    };
+    let headline = format!("{} {status}. ", uppercase_first(script.kind()));
     let mut line = Line::from(vec![Span::styled(headline, theme.strong), Span::styled("Press ", theme.quiet)]);
     for (key, action) in keys {
         line.push_span(Span::styled(*key, theme.strong_accent));
@@ -294,13 +293,14 @@ fn script_keys(scene: &Scene) -> Vec<(&'static str, &'static str)> {
     [forward, can_go_back.then_some(("PageUp", "previous")), exit].into_iter().flatten().collect()
 }
 
-fn key_hints(scene: &Scene) -> Part {
+fn key_hints(scene: &Scene, extra_hints: &[Hint]) -> Part {
     let mut spans = Vec::new();
     let steps_back = scene.ui.review_position().steps_back;
     if steps_back > 0 {
         spans.push(Span::styled(format!("{} back", pluralize(steps_back, "step")), scene.theme.active));
     }
-    for (key, action) in script_keys(scene) {
+    let extra_keys = extra_hints.iter().map(|hint| (hint.key, hint.label.into()));
+    for (key, action) in script_keys(scene).into_iter().chain(extra_keys) {
         if !spans.is_empty() {
             spans.push(Span::raw("  "));
         }

@@ -3,7 +3,7 @@
 use ratatui::{layout::Rect, text::Span};
 
 use crate::{
-    keymap::{self, Hint},
+    keymap::{self, Hint, HintLabel},
     ui::ClickTarget,
     view::{
         Scene,
@@ -13,6 +13,16 @@ use crate::{
         },
     },
 };
+
+/// Returns the hints that a caption takes over if the footer has no room, the least important first.
+pub(crate) fn displaced_hints(footer: Rect, scene: &Scene) -> Vec<Hint> {
+    if !footer.is_empty() || scene.ui.is_presenting() {
+        return Vec::new();
+    }
+    let available = keymap::available_hints(scene.ui, scene.state, scene.demo);
+    let find = |label: HintLabel| available.iter().find(|hint| hint.label == label).copied();
+    [HintLabel::Help, HintLabel::Quit].into_iter().filter_map(find).collect()
+}
 
 pub(crate) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene) {
     if area.is_empty() {

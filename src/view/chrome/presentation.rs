@@ -25,7 +25,7 @@ pub(crate) fn draw(canvas: &mut Canvas, window: Rect, scene: &Scene) {
     let (above, console) = split_top(window, window.height - 1 - u16::from(has_prompt));
     let (card, body) = split_top(above, card::height(scene, window));
 
-    card::draw(canvas, card, scene);
+    card::draw(canvas, card, scene, &[]);
     if is_body_covered(ui) {
         draw_page_or_pane(canvas, body, scene);
     } else {

@@ -25,7 +25,7 @@ mod table;
 mod tree;
 
 pub(crate) use key::KeyMap;
-pub(crate) use table::{draw_own_table, draw_remote_table};
+pub(crate) use table::{draw_empty_table, draw_own_table, draw_remote_table};
 
 use ratatui::{layout::Rect, text::Span};
 

@@ -34,6 +34,7 @@ pub fn capture(scene: &Scene, drawing: ScreenFormat, width: u16, height: u16) ->
     let render_screen = |scene: &Scene| render(width, height, |frame| _ = draw(frame, scene));
     match drawing {
         ScreenFormat::Text { diagram_only } => {
+            let scene = &Scene { is_text_capture: true, ..*scene };
             to_text(&if diagram_only { render_figure(scene, width) } else { render_screen(scene) })
         }
         ScreenFormat::Svg { is_light, diagram_only } => {

@@ -6,6 +6,8 @@ mod rows;
 
 pub(crate) use rows::remote_lines;
 
+use std::ops::RangeInclusive;
+
 use ratatui::{
     layout::Rect,
     style::Style,
@@ -21,13 +23,16 @@ use crate::{
     view::{
         Scene,
         diagrams::map,
+        scene::LONE_BUCKETS,
         widgets::{
-            areas::TABLE_OVERHEAD,
+            areas::{FRAME_HEIGHT, TABLE_OVERHEAD},
             canvas::{Canvas, padded, split_left, split_top, to_u16},
             frame::{self, Legend, Searched},
             line::{self, Part, part},
             list::{self, Overflow},
-            names, peer_status, text,
+            names, peer_status,
+            prose::Prose,
+            text,
         },
     },
 };
@@ -51,9 +56,25 @@ pub(crate) fn preferred_height(scene: &Scene, width: u16) -> u16 {
         let entries = buckets.get(cpl).map_or(1, |bucket| bucket.entries.len());
         return TABLE_OVERHEAD + 1 + to_u16(entries);
     }
-    let note_height = table_problem(scene).map_or(0, |note| text::wrap(&note, width.saturating_sub(4).into()).len());
-    let table_height = if buckets.entry_count() == 0 { 2 } else { TABLE_OVERHEAD + scene.state.bucket_count() + 1 };
-    table_height + to_u16(note_height)
+    let note_height = table_problem(scene).map_or(0, |note| note.height(scene, width.saturating_sub(4).into()));
+    let table_height =
+        if buckets.entry_count() == 0 { FRAME_HEIGHT } else { TABLE_OVERHEAD + scene.state.bucket_count() + 1 };
+    table_height + note_height
+}
+
+/// Returns the heights of the pane without and with the rows of empty buckets that it can spare.
+pub(super) fn heights(scene: &Scene, width: u16) -> RangeInclusive<u16> {
+    let Scene { state, demo, ui, .. } = *scene;
+    let preferred = preferred_height(scene, width);
+    if scene.is_alone() {
+        return preferred..=TABLE_OVERHEAD + LONE_BUCKETS + 1;
+    }
+    // In a demo, the empty buckets are part of the example.
+    if demo.exists() || ui.open_bucket().is_some() || table_problem(scene).is_some() {
+        return preferred..=preferred;
+    }
+    let empty_count = (0..state.bucket_count()).filter(|cpl| state.buckets.get(*cpl).is_none()).count();
+    preferred - to_u16(empty_count)..=preferred
 }
 
 pub(crate) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene) {
@@ -144,6 +165,9 @@ fn draw_details(canvas: &mut Canvas, area: Rect, scene: &Scene) -> Legend {
 
 /// Returns the bucket that covers the key of the query being shown. A lookup starts with the peers in it.
 fn key_bucket(scene: &Scene) -> Option<u16> {
+    if scene.is_alone() {
+        return None;
+    }
     let lookup = scene.ui.followed_query(scene.state).and_then(Query::lookup)?;
     Some(lookup.target.common_prefix(&scene.state.position)).filter(|cpl| *cpl < scene.state.bucket_count())
 }
@@ -151,8 +175,11 @@ fn key_bucket(scene: &Scene) -> Option<u16> {
 /// Draws one row per bucket. If the area is too low, this node's own row goes first, and then the empty buckets.
 fn draw_table(canvas: &mut Canvas, area: Rect, scene: &Scene) -> (Legend, Overflow) {
     let Scene { state, demo, ui, theme, .. } = *scene;
+    if scene.is_alone() && area.height >= LONE_BUCKETS {
+        return (draw_empty_table(canvas, area, scene), Overflow::default());
+    }
     if state.buckets.entry_count() == 0 {
-        frame::draw_message(canvas, area, theme.quiet, &table_problem(scene).unwrap_or_default());
+        table_problem(scene).unwrap_or_default().draw(canvas, area, scene, theme.quiet);
         return Default::default();
     }
     let mut cpls: Vec<u16> = ui.bucket_rows(RowAnchor::Top, state, demo).below.map(|(_, cpl)| cpl).collect();
@@ -195,7 +222,7 @@ fn draw_table(canvas: &mut Canvas, area: Rect, scene: &Scene) -> (Legend, Overfl
 
     let rest = canvas.write_above(rest, vec![own_line(scene, &layout, area.width)]);
     if let Some(note) = table_problem(scene) {
-        frame::draw_message(canvas, rest, theme.active, &note);
+        note.draw(canvas, rest, scene, theme.active);
     }
     let mut legend = legend(scene, skipped.len());
     if window.rows.iter().any(|cpl| layout.shows_free_slots(scene, *cpl)) && !scene.hides.peer_counts {
@@ -204,28 +231,41 @@ fn draw_table(canvas: &mut Canvas, area: Rect, scene: &Scene) -> (Legend, Overfl
     (legend, Overflow { hidden: Some(cpls.len() - window.rows.len()), ..window.overflow })
 }
 
+/// Draws the first buckets of a node that is alone. If the area is too low, the titles go first.
+fn draw_empty_table(canvas: &mut Canvas, area: Rect, scene: &Scene) -> Legend {
+    let layout = TableLayout::new(scene, Table::own(scene.state), area.width);
+    let mut lines: Vec<Line> = (0..LONE_BUCKETS).map(|cpl| bucket_line(scene, &layout, cpl)).collect();
+    lines.push(own_line(scene, &layout, area.width));
+    if lines.len() < area.height.into() {
+        lines.insert(0, Line::styled(layout.titles(), scene.theme.quiet));
+    }
+    canvas.write_lines(area, lines);
+    Legend::default().with("·", scene.theme.frame, "free").drawn_in(canvas, area)
+}
+
 /// Returns why the table is empty, or what else is wrong with it.
-fn table_problem(scene: &Scene) -> Option<String> {
+fn table_problem(scene: &Scene) -> Option<Prose> {
     let state = scene.state;
     if state.buckets.entry_count() > 0 {
         let peer = names::full(scene, &state.rejected_by()?);
-        return Some(format!(
-            "{peer} will not add this node until this node knows another peer. Use `dial` to add a peer."
-        ));
+        return Some(
+            Prose::plain(&peer)
+                .markup(" will not add this node until this node knows another peer. Use `dial` to add a peer."),
+        );
     }
     if let Some(reason) = state.explain_empty_program_table() {
-        return Some(text::escape(&format!("{reason}.")).into_owned());
+        return Some(Prose::plain(&format!("{reason}.")));
     }
     if state.peers.is_empty() || has_eligible_peer(scene) {
-        return Some("All buckets are empty.".to_owned());
+        return Some(Prose::new("All buckets are empty."));
     }
 
     let reason = state.explain_gone_servers().unwrap_or_else(|| match state.peers.server_count() {
-        0 => format!("no known peer has identified as a server for {}", text::escape(&state.session.protocol)),
+        0 => format!("no known peer has identified as a server for {}", state.session.protocol),
         1 => "the only known server has no dialable address".to_owned(),
         servers => format!("none of the {servers} known servers has a dialable address"),
     });
-    Some(format!("All buckets are empty: {reason}."))
+    Some(Prose::plain(&format!("All buckets are empty: {reason}.")))
 }
 
 /// Returns whether a connected server is about to appear in the table, whose report lags behind that of the peer.
@@ -261,7 +301,7 @@ fn draw_members(canvas: &mut Canvas, area: Rect, scene: &Scene, cpl: u16) -> Ove
     canvas.render_widget(summary_line(scene, cpl, area.width), padded(summary));
     if state.buckets.get(cpl).is_none() {
         let message = "No known peer has this prefix. A lookup or `bootstrap` may find such peers.";
-        frame::draw_message(canvas, list, theme.quiet, message);
+        Prose::new(message).draw(canvas, list, scene, theme.quiet);
         return Overflow::default();
     }
 

@@ -5,13 +5,13 @@ use std::{ops::RangeInclusive, time::Duration};
 use libp2p::multiaddr::Protocol;
 use ratatui::{layout::Rect, style::Style, text::Line, widgets::LineGauge};
 
-use super::queries::incoming;
+use super::queries::{incoming, lone};
 use crate::{
     ui::{Pane, Row, RowAnchor, Sort, lists::orders::PeerColumn},
     view::{
         Scene,
         widgets::{
-            areas::TABLE_OVERHEAD,
+            areas::{FRAME_HEIGHT, TABLE_OVERHEAD},
             bits,
             canvas::{Canvas, padded, split_top, to_u16},
             columns::{Column, Columns},
@@ -19,6 +19,7 @@ use crate::{
             line::{Part, part},
             names::{self, demo_name_width},
             peer_status::{self, StatusLabel, dialable_address},
+            prose::Prose,
             pulse, text,
         },
     },
@@ -51,7 +52,7 @@ const HIDDEN_FIRST: &[&str] =
     &["since", "chart", "TTL", "mDNS", "agent", "seen", "bucket", "found by", "ping", "address"];
 /// Demo nodes all have the same agent, and were found in the same way.
 const HIDDEN_FIRST_IN_DEMO: &[&str] =
-    &["since", "agent", "chart", "TTL", "mDNS", "found by", "ID", "seen", "bucket", "ping", "address", "hash"];
+    &["since", "agent", "chart", "TTL", "mDNS", "found by", "ID", "seen", "ping", "bucket", "address", "hash"];
 
 /// Returns how many rows the pane could fill.
 pub(crate) fn preferred_rows(scene: &Scene) -> u16 {
@@ -59,16 +60,21 @@ pub(crate) fn preferred_rows(scene: &Scene) -> u16 {
     if scene.state.peers.is_empty() { u16::MAX } else { to_u16(scene.state.peers.len()) }
 }
 
-/// Returns the height at which the pane shows `peer_rows` peers, any explanation, and this node's address.
-pub(super) fn full_height(scene: &Scene, peer_rows: u16, width: u16) -> u16 {
-    let state = scene.state;
+/// Returns the height at which the pane shows `peer_rows` peers and any explanation.
+pub(super) fn height(scene: &Scene, peer_rows: u16, width: u16) -> u16 {
     let width = usize::from(width).saturating_sub(4);
-    let line_count = |message: &str| to_u16(text::wrap(message, width).len());
-    let rows = if state.peers.is_empty() { peer_rows.max(line_count(&why_empty(scene))) } else { peer_rows };
-    let diagnosis = diagnose(scene).map_or(0, |diagnosis| 1 + line_count(&format!("{diagnosis}.")));
-    let address = state.reachable_address().or(state.outward_listen_address());
-    let address_height = address.map_or(0, |address| to_u16(2 + wrap_address(address, width).len()));
-    rows.saturating_add(TABLE_OVERHEAD + diagnosis).saturating_add(address_height)
+    let table = peer_rows.saturating_add(TABLE_OVERHEAD);
+    if scene.state.peers.is_empty() {
+        return table.max(FRAME_HEIGHT + why_empty(scene).height(scene, width));
+    }
+    let diagnosis = diagnose(scene).map_or(0, |diagnosis| 1 + diagnosis.height(scene, width));
+    table.saturating_add(diagnosis)
+}
+
+/// Returns the further rows that the pane needs for this node's address.
+pub(super) fn address_height(scene: &Scene, width: u16) -> u16 {
+    let address = scene.state.reachable_address().or(scene.state.outward_listen_address());
+    address.map_or(0, |address| to_u16(2 + wrap_address(address, width.saturating_sub(4).into()).len()))
 }
 
 pub(crate) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene) {
@@ -82,7 +88,14 @@ pub(crate) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene) {
         return draw_startup_progress(canvas, inside, scene);
     }
     if state.peers.is_empty() {
-        let used = frame::draw_message(canvas, inside, Style::new(), &text::escape(&why_empty(scene)));
+        let mut reason = why_empty(scene);
+        // Elsewhere, the Queries pane says this.
+        if canvas.layout.has_tabs()
+            && let Some(command) = lone::second_node_command(scene)
+        {
+            reason = reason.text(" In another terminal, run ").command(&command).markup(" or `kadscope demo`.");
+        }
+        let used = reason.draw(canvas, inside, scene, Style::new());
         return draw_own_address(canvas, split_top(inside, used).1, scene);
     }
 
@@ -108,7 +121,7 @@ pub(crate) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene) {
     if let Some(diagnosis) = diagnose(scene) {
         spare = split_top(spare, 1).1;
         let style = if state.firewall_diagnosis().is_some() { scene.theme.bad } else { Style::new() };
-        let used = frame::draw_message(canvas, spare, style, &format!("{diagnosis}."));
+        let used = diagnosis.draw(canvas, spare, scene, style);
         spare = split_top(spare, used).1;
     }
     draw_own_address(canvas, spare, scene);
@@ -489,21 +502,21 @@ fn local_port(scene: &Scene, peer: &Peer) -> Option<u16> {
 }
 
 /// Explains what keeps this node and the listed peers apart, if anything.
-fn diagnose(scene: &Scene) -> Option<String> {
+fn diagnose(scene: &Scene) -> Option<Prose> {
     let state = scene.state;
-    let firewall = state.firewall_diagnosis().map(|diagnosis| diagnosis.to_string());
-    firewall
-        .or_else(|| {
-            if state.peers.is_empty() {
-                None
-            } else {
-                state.explain_own_loopback().or_else(|| state.explain_blocked_mdns())
-            }
-        })
-        .or_else(|| state.explain_loopback_peer().map(|message| names::render(scene, &message)))
+    let diagnosis = if let Some(firewall) = state.firewall_diagnosis() {
+        Prose::plain(&firewall.to_string())
+    } else if let Some(hint) = state.explain_own_loopback() {
+        Prose::plain(&hint)
+    } else if let Some(hint) = state.explain_blocked_mdns() {
+        Prose::trusted(&hint)
+    } else {
+        Prose::plain(&names::render(scene, &state.explain_loopback_peer()?))
+    };
+    Some(diagnosis.text("."))
 }
 
-fn why_empty(scene: &Scene) -> String {
+fn why_empty(scene: &Scene) -> Prose {
     let state = scene.state;
     let session = &state.session;
     let protocol = &session.protocol;
@@ -513,31 +526,31 @@ fn why_empty(scene: &Scene) -> String {
     let has_no_ipv4 = !state.listen_addresses.is_empty() && !state.listen_addresses.iter().any(is_announced_by_mdns);
 
     if state.program.is_awaiting_first_poll() {
-        "The program has not responded yet.".to_owned()
+        Prose::new("The program has not responded yet.")
     } else if scene.ui.is_replay() || session.program.is_some() {
-        "No peers known yet.".to_owned()
+        Prose::new("No peers known yet.")
     } else if session.is_demo() {
-        "This node knows no peers yet. Use `bootstrap` or `dial` to find peers.".to_owned()
+        Prose::new("This node knows no peers yet. Use `bootstrap` or `dial` to find peers.")
     } else if has_no_interface {
-        "No network interface is up. Connect to a network, or run `kadscope demo`.".to_owned()
+        Prose::new("No network interface is up. Connect to a network, or run `kadscope demo`.")
     } else if let Some(hint) = state.explain_ipv6_only() {
-        format!("No peers found. {hint}.")
+        Prose::new("No peers found. ").markup(hint).text(".")
     } else if let Some(hint) = state.explain_own_loopback() {
-        format!("{hint}.")
-    } else if let Some(hint) = state.explain_blocked_mdns() {
-        format!("{hint}.")
-    } else if let Some(hint) = state.explain_local_mdns() {
-        format!("{hint}. Start a second kadscope, or run `kadscope demo`.")
+        Prose::plain(&format!("{hint}."))
+    } else if let Some(hint) = state.explain_blocked_mdns().or_else(|| state.explain_local_mdns()) {
+        Prose::trusted(&format!("{hint}."))
     } else if session.mdns && has_no_ipv4 {
-        "mDNS needs IPv4, but this node has only a loopback address. Listen on 0.0.0.0, or use `dial`.".to_owned()
+        Prose::new("mDNS needs IPv4, but this node has only a loopback address. Listen on 0.0.0.0, or use `dial`.")
     } else if state.notices.has_warning(&Warning::InWsl) {
-        format!("No peers found yet, and {}.", Warning::InWsl)
+        Prose::trusted(&format!("No peers found yet, and {}.", Warning::InWsl))
     } else if state.notices.has_warning(&Warning::MaybeIsolated) {
-        format!("No peers found: {}.", Warning::MaybeIsolated)
+        Prose::trusted(&format!("No peers found: {}.", Warning::MaybeIsolated))
     } else if session.mdns {
-        "No peers found yet. You can `dial` one, or run `kadscope demo`.".to_owned()
+        Prose::new("mDNS is searching. To add a peer, type `dial ADDRESS`.")
     } else {
-        format!("No peers known, and mDNS is off. Use `dial` or --peer to reach a peer that speaks {protocol}.")
+        Prose::new("No peers known, and mDNS is off. Use `dial` or --peer to reach a peer that speaks ")
+            .text(protocol)
+            .text(".")
     }
 }
 

@@ -2,7 +2,7 @@
 
 use ratatui::{layout::Rect, text::Line};
 
-use super::{peers, queries, records};
+use super::{buckets, peers, queries, records};
 use crate::{
     ui::{
         ClickTarget, FUNCTION_KEY_VIEWS, Pane,
@@ -45,10 +45,14 @@ pub(super) fn make_room(areas: PaneAreas, scene: &Scene, window: Rect) -> PaneAr
         state.peers.filter_candidates().take(areas.queries.height.into()).filter(|peer| !peer.is_temporary());
     let peer_count = demo.nodes.len().saturating_sub(1).max(lasting_peers.count());
     let node_count = (peer_count + 1).next_multiple_of(PEERS_PER_STEP);
-    let peers_height = |rows| peers::full_height(scene, to_u16(rows), areas.peers.width);
+    let width = areas.peers.width;
+    let peers_heights =
+        peers::height(scene, to_u16(peer_count), width)..=peers::height(scene, to_u16(node_count), width);
     let without_map = lookup::full_height(node_count).saturating_add(QUERIES_OVERHEAD);
     let queries_height = queries::height_with_map(scene, areas.queries, window).unwrap_or(without_map);
-    areas.with_previews(peers_height(peer_count)..=peers_height(node_count), queries_height.max(MIN_QUERIES_HEIGHT))
+    areas
+        .with_records(peers_heights, peers::address_height(scene, width), buckets::heights(scene, width))
+        .with_requests(queries_height.max(MIN_QUERIES_HEIGHT))
 }
 
 pub(super) fn draw(canvas: &mut Canvas, areas: &PaneAreas, scene: &Scene) {

@@ -5,6 +5,7 @@ mod hops;
 pub(crate) mod idle;
 pub(crate) mod incoming;
 mod list_heights;
+pub(super) mod lone;
 mod lookup_map;
 mod rows;
 mod table;
@@ -68,6 +69,9 @@ fn title(scene: &Scene, inside: Rect, has_detail: bool) -> Vec<Part> {
     let mut title = vec![part(0, "Queries", theme.strong)];
     if !has_detail {
         let figure = LessonFigure::new(scene, padded(inside)).filter(|_| !shows_table(scene));
+        if state.queries.is_empty() && matches!(figure, None | Some(LessonFigure::Map)) {
+            title.push(part(4, "none yet", theme.quiet));
+        }
         title.extend(
             figure
                 .as_ref()
@@ -81,9 +85,6 @@ fn title(scene: &Scene, inside: Rect, has_detail: bool) -> Vec<Part> {
     }
 
     let in_flight = state.queries.running_count();
-    if state.queries.is_empty() && !idle::has_map(scene) {
-        title.push(part(4, "none yet", theme.quiet));
-    }
     if in_flight > 0 {
         let activity = if state.paused.is_some() { "paused" } else { "in flight" };
         title.push(part(1, format!("{in_flight} {activity}"), theme.active));
@@ -102,7 +103,7 @@ fn title(scene: &Scene, inside: Rect, has_detail: bool) -> Vec<Part> {
 fn view_name(scene: &Scene) -> Option<&'static str> {
     match (scene.ui.lookup_view(), scene.ui.followed_query(scene.state)) {
         _ if shows_table(scene) => Some("table"),
-        (_, None) => idle::has_map(scene).then_some("buckets"),
+        (_, None) => (idle::has_map(scene) || scene.is_alone()).then_some(idle::OWN_TREE_TITLE),
         (LookupView::Timeline, Some(_)) => Some("timeline"),
         (_, Some(_)) => None,
     }

@@ -25,6 +25,7 @@ use crate::{
             frame::{self, Legend, Searched},
             line::{self, Part, part},
             names::{self, Label},
+            prose::Prose,
             text,
         },
     },
@@ -78,7 +79,7 @@ pub(crate) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene) {
             "The store is empty. Use `put KEY VALUE` or `provide KEY` to add a record. Other peers also store \
              records here when this node is among the closest to the key."
         };
-        frame::draw_message(canvas, list_area, Style::new(), message);
+        Prose::new(message).draw(canvas, list_area, scene, Style::new());
         return;
     }
 

@@ -22,6 +22,7 @@ use crate::{
             layout::WindowClass,
             line::{Part, part},
             page_writer::PageWriter,
+            prose::Prose,
             request_status::{self, PeerNames},
             text,
         },
@@ -129,7 +130,7 @@ fn draw_list(canvas: &mut Canvas, area: Rect, scene: &Scene) {
         return frame::draw_no_match(canvas, inside, scene, "listed request", Searched::All);
     }
     if row_count == 0 {
-        frame::draw_message(canvas, inside, Style::new(), why_empty(scene));
+        Prose::new(why_empty(scene)).draw(canvas, inside, scene, Style::new());
         return;
     }
 

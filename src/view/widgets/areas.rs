@@ -20,8 +20,9 @@ const SQUEEZED_SIDE_HEIGHT: u16 = TABLE_OVERHEAD + 1;
 /// A frame, two lines of notices and the prompt.
 const FRAMED_CONSOLE_HEIGHT: u16 = 5;
 const MIN_CONSOLE_HEIGHT: u16 = 2;
-/// The two borders of a pane, and its column titles.
-pub(crate) const TABLE_OVERHEAD: u16 = 3;
+pub(crate) const FRAME_HEIGHT: u16 = 2;
+/// The frame of a pane, and its column titles.
+pub(crate) const TABLE_OVERHEAD: u16 = FRAME_HEIGHT + 1;
 /// The routing table never pushes the Peers pane below this number of peers.
 const MIN_VISIBLE_PEERS: u16 = 3;
 const MIN_RECORDS_HEIGHT: u16 = TABLE_OVERHEAD + 1;
@@ -201,14 +202,28 @@ impl PaneAreas {
         Self { peers, buckets, queries: body, records: below(side), requests: below(body) }
     }
 
-    /// Shrinks the Peers and Queries panes to these heights, if that leaves enough room for a preview.
-    pub(crate) fn with_previews(mut self, peers_heights: RangeInclusive<u16>, queries_height: u16) -> Self {
-        let peers_height = self.peers.height.saturating_sub(MIN_RECORDS_HEIGHT).min(*peers_heights.end());
-        if peers_heights.contains(&peers_height) {
-            let (peers, rest) = split_top(self.peers.union(self.buckets), peers_height);
-            self.peers = peers;
-            (self.buckets, self.records) = split_top(rest, self.buckets.height);
+    /// Adds the preview of the records, if both lists keep their least heights.
+    ///
+    /// Spare rows go to the routing table, then to this node's address in the Peers pane, and then to future peers.
+    pub(crate) fn with_records(mut self, peers: RangeInclusive<u16>, address: u16, table: RangeInclusive<u16>) -> Self {
+        let column = self.peers.union(self.buckets);
+        let room = column.height.saturating_sub(MIN_RECORDS_HEIGHT);
+        let table_height = room.saturating_sub(*peers.start()).min(*table.end());
+        if !table.contains(&table_height) {
+            return self;
         }
+
+        let room = room - table_height;
+        let has_address = peers.start() + address <= room;
+        let peers_height = if has_address { room.min(peers.end() + address) } else { *peers.start() };
+        let (peers, rest) = split_top(column, peers_height);
+        self.peers = peers;
+        (self.buckets, self.records) = split_top(rest, table_height);
+        self
+    }
+
+    /// Shrinks the Queries pane to this height, if that leaves enough room for the preview of the requests.
+    pub(crate) fn with_requests(mut self, queries_height: u16) -> Self {
         if self.queries.height.saturating_sub(queries_height) >= MIN_REQUESTS_HEIGHT {
             (self.queries, self.requests) = split_top(self.queries, queries_height);
         }

@@ -1,5 +1,7 @@
 //! What all panes have in common: the frame with its title and legend, the selection, and messages in place of rows.
 
+use std::borrow::Cow;
+
 use ratatui::{
     layout::Rect,
     style::Style,
@@ -44,7 +46,7 @@ impl Legend {
     }
 
     /// Adds an entry with a long and a short wording.
-    pub(crate) fn push_either(&mut self, glyph: &'static str, style: Style, [long, short]: [&str; 2]) {
+    pub(crate) fn push_either(&mut self, glyph: impl Into<Cow<'static, str>>, style: Style, [long, short]: [&str; 2]) {
         let glyph = Span::styled(glyph, style);
         self.push_entry(LegendEntry { glyph, meaning: long.to_owned(), short_meaning: short.to_owned() });
     }

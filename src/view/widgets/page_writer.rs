@@ -7,7 +7,7 @@ use ratatui::{
     text::{Line, Span},
 };
 
-use super::{line, text};
+use super::{line, prose::Prose, text};
 use crate::{
     ui::Row,
     view::{Scene, Theme},
@@ -70,6 +70,11 @@ impl PageWriter {
     pub(crate) fn note(&mut self, note: &str) {
         let style = self.theme.quiet;
         self.lines.extend(text::wrap_escaped(note, self.width).into_iter().map(|line| line.style(style)));
+    }
+
+    /// Adds a paragraph of secondary text that names a command.
+    pub(crate) fn advice(&mut self, scene: &Scene, advice: &Prose) {
+        self.lines.extend(advice.wrap(scene, self.theme.quiet, self.width));
     }
 
     /// Adds a label, and one line beside it that is truncated if necessary.

@@ -21,11 +21,7 @@ pub(crate) fn enlarged_pane(scene: &Scene, window: Rect) -> Option<Pane> {
     }
     match scene.spotlight? {
         // The tour opens with the screen that the user will work with.
-        Spotlight::Keyspace
-            if script.is_tour() && script.position().number == 1 && window.height >= MIN_SIZE_FOR_ALL_PANES.height =>
-        {
-            None
-        }
+        Spotlight::Map if script.is_offered_tour() && window.height >= MIN_SIZE_FOR_ALL_PANES.height => None,
         Spotlight::BucketsAndQueries | Spotlight::PeersAndQueries | Spotlight::All => None,
         Spotlight::Peers => Some(Pane::Peers),
         Spotlight::Buckets => Some(Pane::Buckets),

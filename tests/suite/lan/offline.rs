@@ -132,11 +132,11 @@ fn crawl_reaches_the_other_terminals() {
 fn loopback_is_used_only_while_the_network_is_gone() {
     let Some(lan) = create_lan(2) else { return };
     let first = start_tui(&lan, 1, &[]);
-    first.wait_for("No peers found yet");
+    first.wait_for("mDNS is searching");
     lan.set_carrier(1, false);
     first.wait_for(OFFLINE_HINT);
     lan.set_carrier(1, true);
-    first.wait_for("No peers found yet");
+    first.wait_for("mDNS is searching");
 
     let mut terminals = [first, start_tui(&lan, 1, &[]), start_tui(&lan, 2, &[]), start_tui(&lan, 2, &[])];
     wait_for_peers(&terminals);
@@ -218,6 +218,6 @@ mod slow {
 fn lone_node_advises_only_a_peer_that_can_join() {
     let Some(lan) = machine_with_only_loopback() else { return };
     let terminal = start_tui(&lan, 1, &["--protocol", "/a/kad/1"]);
-    terminal.wait_for("run `kadscope --protocol /a/kad/1`");
-    terminal.wait_for("another terminal.");
+    terminal.wait_for("  kadscope --protocol /a/kad/1  to start a second node");
+    terminal.wait_for("In another terminal, run");
 }

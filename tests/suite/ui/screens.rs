@@ -5,6 +5,7 @@ mod consistency;
 mod crawl;
 mod details;
 mod expiry;
+mod first_screens;
 mod habits;
 mod ids;
 mod incoming;
@@ -40,6 +41,7 @@ use kadscope::{
     view::{self, Charset, Theme, Themes, scene::Scene},
 };
 use kadscope_engine::{
+    command::ScreenFormat,
     dht::{
         Bucket, Cause, Change, Direction, Entry, Failure, Key, Kind, Multiaddr, NodeEvent, Outcome, PeerId, Phase,
         Position, QueryId, Reply, RoutingChange, Rpc, RpcKind, SessionInfo, Timestamp, Via, short_id,
@@ -65,6 +67,8 @@ type NamedWorld = (&'static str, World);
 
 /// Common window sizes that show all panes.
 const WINDOW_SIZES: [Size; 5] = [(80, 24), (100, 30), (120, 40), (160, 48), (250, 70)];
+
+const TEXT_CAPTURE: ScreenFormat = ScreenFormat::Text { diagram_only: false };
 
 /// The screens that test the layout, each with the second size at which it has a snapshot.
 const SECOND_SIZES: [(&str, Size); 21] = [
@@ -184,8 +188,8 @@ fn color_theme_changes_no_text_or_background() {
     };
     for Fixture { name, world, .. } in FIXTURES.iter() {
         let color = world.draw(120, 40, &Theme::color());
-        let plain = world.draw(120, 40, &Theme::plain());
-        assert_eq!(with_light_borders(color.text()), with_light_borders(plain.text()), "{name}");
+        let capture = |theme: &Theme| with_light_borders(view::capture(&world.scene(theme), TEXT_CAPTURE, 120, 40));
+        assert_eq!(capture(&Theme::color()), capture(&Theme::plain()), "{name}");
         assert!(color.buffer.content.iter().all(|cell| cell.bg == Color::Reset), "{name}");
     }
 }

@@ -42,6 +42,8 @@ enum Role {
     /// The map shows where a lookup would start.
     Preview,
     BelowLookup,
+    /// The tour tells no route, because it would change from one step to the next.
+    Tour,
     Standalone,
 }
 
@@ -60,7 +62,8 @@ impl<'a> KeyMap<'a> {
     /// Leaves out a lookup that has ended, so that only the copies stand out.
     pub(crate) fn for_copies(scene: &'a Scene<'a>, target: SortTarget) -> Self {
         let map = Self::with_last_lookup(scene, target);
-        Self { query: map.query.filter(|query| query.finished.is_none()), ..map }
+        let role = if scene.ui.is_in_tour() { Role::Tour } else { map.role };
+        Self { query: map.query.filter(|query| query.finished.is_none()), role, ..map }
     }
 
     pub(crate) fn before_lookup(scene: &'a Scene<'a>, target: SortTarget) -> Self {
@@ -94,7 +97,8 @@ impl<'a> KeyMap<'a> {
                 census.mark(entry.peer, Mark::InTable);
             }
         }
-        let hops = shown_query.map_or_else(Vec::new, |query| lookup::highlighted_path(scene, query));
+        let traced_query = shown_query.filter(|_| self.role != Role::Tour);
+        let hops = traced_query.map_or_else(Vec::new, |query| lookup::highlighted_path(scene, query));
         for peer in &hops {
             census.mark(*peer, Mark::Plain);
         }
@@ -103,6 +107,8 @@ impl<'a> KeyMap<'a> {
         tree.own_copy = copies.own_mark();
         tree.hides_names = is_guessed;
         tree.is_below_lookup = self.role == Role::BelowLookup;
+        tree.hides_route = self.role != Role::Standalone;
+        tree.table_size = state.buckets.entry_count();
         if !is_guessed && !tree.hides_counts {
             add_bracket(&mut tree, copies.bracket(&closer_faults), state.session.k);
         }

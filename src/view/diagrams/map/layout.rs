@@ -59,12 +59,18 @@ pub(super) fn arrange(tree: &Tree, room: Room, theme: &Theme) -> Figure {
 
 fn legend(figure: &Figure, grid: &Grid) -> Legend {
     let theme = grid.theme;
-    let marks: Vec<Mark> = figure.marks.iter().copied().collect();
+    let mass = match grid.scale {
+        Scale::Glyphs { .. } => None,
+        Scale::Braille { .. } => Some(("⣿", theme.quiet, "one dot per node")),
+        Scale::Bars { .. } => Some((scale::bar_glyph(theme), theme.frame, "nodes")),
+    };
+    let mut marks: Vec<Mark> = figure.marks.iter().copied().collect();
+    // Plain nodes have one entry, whether they are drawn one by one or as a mass.
+    let plain = marks.pop_if(|mark| *mark == Mark::Plain && mass.is_some());
     let mut legend = mark::legend(&marks, theme);
-    match grid.scale {
-        Scale::Glyphs { .. } => {}
-        Scale::Braille { .. } => legend.push_either("⣿", theme.quiet, ["one dot per node", "nodes"]),
-        Scale::Bars { .. } => legend.push(scale::bar_glyph(theme), theme.frame, "nodes"),
+    if let Some((glyph, style, meaning)) = mass {
+        let glyphs = plain.map_or_else(|| glyph.to_owned(), |plain| format!("{glyph} {}", plain.glyph()));
+        legend.push_either(glyphs, style, [meaning, "nodes"]);
     }
     if grid.tree.is_around_key() {
         legend.push_either("◆", theme.mark, ["the key's place, not a node", "key, not a node"]);

@@ -4,7 +4,7 @@ use ratatui::layout::Rect;
 
 use super::{
     census::{Census, Source},
-    draw_answer_and_tree, draw_tree,
+    draw_answer_and_tree, draw_figure, draw_tree,
     mark::Mark,
     tree::{Center, Tree},
 };
@@ -12,7 +12,13 @@ use crate::{
     ui::{ClickTarget, Pane, Row},
     view::{
         Scene,
-        widgets::{canvas::Canvas, frame::Legend, names, page_writer::Answer},
+        scene::LONE_BUCKETS,
+        widgets::{
+            canvas::{Canvas, split_top},
+            frame::Legend,
+            names,
+            page_writer::Answer,
+        },
     },
 };
 use kadscope_engine::{
@@ -20,6 +26,9 @@ use kadscope_engine::{
     format::pluralize,
     state::{Buckets, PeerStatus},
 };
+
+/// From this height on, a blank line sets the empty tree apart from the text above it.
+const MIN_HEIGHT_FOR_MARGIN: u16 = 9;
 
 /// Draws the map of this node's routing table, and returns its legend. A click on a peer selects it in `pane`.
 pub(crate) fn draw_own_table(canvas: &mut Canvas, area: Rect, scene: &Scene, pane: Pane) -> Legend {
@@ -33,6 +42,15 @@ pub(crate) fn draw_own_table(canvas: &mut Canvas, area: Rect, scene: &Scene, pan
         }
     }
     draw_tree(canvas, area, scene, &tree)
+}
+
+/// Draws the first buckets of a node that is alone.
+pub(crate) fn draw_empty_table(canvas: &mut Canvas, area: Rect, scene: &Scene) -> Legend {
+    let mut tree = own_tree(scene, Source::None, Pane::Peers);
+    tree.level_mut(LONE_BUCKETS - 1);
+    "peers will appear here".clone_into(&mut tree.scope);
+    let (_, area) = split_top(area, (area.height >= MIN_HEIGHT_FOR_MARGIN).into());
+    draw_figure(canvas, area, scene, &tree, area.height)
 }
 
 /// Draws this node's routing table among all nodes that are known to exist, below a sentence about it.

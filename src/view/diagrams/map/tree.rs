@@ -31,8 +31,12 @@ pub(super) struct Tree {
     /// The peer of each hop. This is `None` if the map is not about a lookup.
     pub(super) route: Option<Vec<Distance>>,
     pub(super) own_copy: Option<Mark>,
-    /// Whether a diagram above the tree already has the key and the route.
+    /// Whether a diagram above the tree already has the key.
     pub(super) is_below_lookup: bool,
+    /// Whether the route gets no sentence.
+    pub(super) hides_route: bool,
+    /// The number of peers in this node's routing table.
+    pub(super) table_size: usize,
     pub(super) selected_level: Option<u16>,
     /// Whether a quiz forbids saying how many nodes there are.
     pub(super) hides_counts: bool,
@@ -95,6 +99,8 @@ impl Tree {
             route: None,
             own_copy: None,
             is_below_lookup: false,
+            hides_route: false,
+            table_size: 0,
             selected_level: None,
             hides_counts: false,
             hides_nodes: false,
@@ -108,6 +114,11 @@ impl Tree {
 
     pub(super) fn is_around_key(&self) -> bool {
         matches!(self.center, Center::Key(_))
+    }
+
+    /// Returns whether the tree has this node at its center, and no other.
+    pub(super) fn is_lone(&self) -> bool {
+        self.center == Center::ThisNode && self.node_count() == 0
     }
 
     pub(super) fn node_count(&self) -> usize {

@@ -7,6 +7,7 @@ use ratatui::text::{Line, Span};
 use super::key_bucket;
 use crate::view::{
     Scene,
+    scene::LONE_BUCKETS,
     widgets::{bits, canvas::to_u16, names::Label, peer_status::StatusLabel, text},
 };
 use kadscope_engine::{
@@ -33,7 +34,14 @@ impl<'a> Table<'a> {
         Self { buckets: &state.buckets, owner: &state.position, is_own: true }
     }
 
+    fn is_lone(self, scene: &Scene) -> bool {
+        self.is_own && scene.is_alone()
+    }
+
     fn depth(self, scene: &Scene) -> u16 {
+        if self.is_lone(scene) {
+            return LONE_BUCKETS;
+        }
         self.buckets.depth().max(scene.state.short_ids().map_or(1, IdSpace::bits))
     }
 
@@ -78,7 +86,8 @@ impl<'a> TableLayout<'a> {
         let prefix = (bits::width(depth) + 1).max("bucket, prefix".len().saturating_sub(number));
         // With short IDs, the distances already say what a bucket covers, so names matter more than prefixes.
         let needed = if scene.state.short_ids().is_some() { peers_width(scene, table, room) } else { slots };
-        if prefix + needed.max(slots) <= room {
+        let needed = if table.is_lone(scene) { 0 } else { needed.max(slots) };
+        if prefix + needed <= room {
             let has_extra_columns = table.is_own
                 && scene.ui.is_zoomed()
                 && !scene.hides.technical_data
@@ -196,7 +205,7 @@ pub(super) fn own_line(scene: &Scene, layout: &TableLayout, width: u16) -> Line<
     let Scene { state, theme, .. } = *scene;
     let indent = if layout.prefix > 0 { layout.number + 2 } else { 1 };
     let room = usize::from(width).saturating_sub(indent + "… @ you".chars().count());
-    let bit_count = state.bucket_count().min(to_u16(room * 4 / 5));
+    let bit_count = layout.table.depth(scene).min(to_u16(room * 4 / 5));
     Line::from(vec![
         Span::raw(" ".repeat(indent)),
         Span::styled(bits::format_start(&state.position, bit_count, state.id_bits) + " ", theme.strong),

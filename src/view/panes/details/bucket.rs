@@ -17,6 +17,7 @@ use crate::view::{
         names,
         page_writer::{Answer, PageWriter},
         peer_status::{self, StatusLabel},
+        prose::Prose,
         text,
     },
 };
@@ -106,7 +107,7 @@ fn answer(scene: &Scene, cpl: u16, bucket: Option<&Bucket>) -> Answer {
         let occasion = match (state.session.is_demo(), state.chosen_ids()) {
             (false, _) => "a newcomer needs a slot, this node",
             (true, None) => "this node dials a newcomer, it also",
-            (true, Some(_)) => "this node dials a newcomer or meets one from `spawn`, it",
+            (true, Some(_)) => "this node dials a newcomer or meets a spawned one, it",
         };
         Answer::new(
             "Full.",
@@ -181,7 +182,10 @@ fn write_history(page: &mut PageWriter, scene: &Scene, cpl: u16) {
         0 if log.evicted_count > 0 => page.note("Older changes are no longer retained."),
         0 if groups.is_empty() => page.note("No changes since kadscope began to watch this node."),
         0 => {}
-        hidden => page.note(&format!("{}{}", format_omitted(hidden), scene.key_hint("; type `changes` to list them"))),
+        hidden => {
+            let hint = scene.key_hint("; type `changes` to list them");
+            page.advice(scene, &Prose::plain(&format_omitted(hidden)).markup(hint));
+        }
     }
 }
 
@@ -215,7 +219,7 @@ fn describe_group(scene: &Scene, group: &ChangeGroup) -> (Span<'static>, String)
         Some(ChangeCause::AnotherWaits) => ": another peer was pending",
         Some(ChangeCause::NoServer) if scene.state.routing_changes.is_departure(group.at, group.change) => ": left",
         Some(ChangeCause::NoServer) => ": no longer a server",
-        Some(ChangeCause::Forgotten) => ": by `forget`",
+        Some(ChangeCause::Forgotten) => ": by the forget command",
         Some(ChangeCause::Stopped) => ": could not be dialed",
         Some(ChangeCause::NoAnswer) | None => "",
     };

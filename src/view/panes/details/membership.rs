@@ -130,7 +130,7 @@ fn why_left_out(scene: &Scene, id: &PeerId, at: Timestamp, change: &RoutingChang
         (Change::Removed, Some(ChangeCause::NoServer)) => {
             format!("It was removed {ago}, because it stopped serving this DHT.")
         }
-        (Change::Removed, Some(ChangeCause::Forgotten)) => format!("It was removed {ago} by `forget`."),
+        (Change::Removed, Some(ChangeCause::Forgotten)) => format!("It was removed {ago} by the forget command."),
         (Change::Removed, Some(ChangeCause::Stopped)) => {
             format!("It was removed {ago}, because it could not be dialed.")
         }

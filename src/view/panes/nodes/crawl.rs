@@ -18,6 +18,7 @@ use crate::{
             line::{Part, part},
             list::Overflow,
             names::{self, Label},
+            prose::Prose,
             text,
         },
     },
@@ -59,7 +60,7 @@ fn draw_known_peers(canvas: &mut Canvas, area: Rect, scene: &Scene) {
     let has_nodes = !state.peers.is_empty() || ui.sort_target(state).is_some();
     if !has_nodes || !map::fits(padded(inside)) {
         let message = if has_nodes { "The tree needs a larger window." } else { no_crawl_message(scene) };
-        frame::draw_message(canvas, inside, Style::new(), message);
+        Prose::new(message).draw(canvas, inside, scene, Style::new());
         return;
     }
     let mut legend = map::draw_network(canvas, padded(inside), scene);

@@ -8,7 +8,7 @@ use ratatui::{
     text::{Line, Span},
 };
 
-use super::{copies, hops};
+use super::{copies, hops, lone};
 use crate::{
     ui::{Pane, Spotlight, lists::node_list::SortTarget},
     view::{
@@ -16,10 +16,12 @@ use crate::{
         diagrams::map::{self, KeyMap},
         panes::details::bucket,
         widgets::{
-            canvas::{Canvas, padded, split_top, to_u16},
+            canvas::{Canvas, padded, to_u16},
             detail::Detail,
-            frame::{self, Legend},
-            line, names, text,
+            frame::Legend,
+            line, names,
+            prose::Prose,
+            text,
             xor::{self, Operand},
         },
     },
@@ -40,50 +42,57 @@ const SMALL_K: usize = 4;
 /// Copies that last longer than this do not visibly age, so a lesson shows them on the map instead of counting down.
 const MAX_SHOWN_TTL: Duration = Duration::from_secs(3_600);
 
+pub(super) const OWN_TREE_TITLE: &str = "your tree";
+
 pub(super) fn has_map(scene: &Scene) -> bool {
     scene.state.buckets.entry_count() > 0
 }
 
 /// Draws a hint and the map, and returns the legend.
 pub(super) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene) -> Legend {
-    let Scene { demo, .. } = *scene;
-    let has_map = has_map(scene);
-    let hint = if demo.is_starting() {
-        text::format_startup_progress(demo)
+    let area = padded(area);
+    let max_lines = if has_map(scene) { (area.height / 4).max(2) } else { area.height };
+    let rest = canvas.write_above(area, hint_lines(scene, area.width.into(), max_lines.into()));
+    if scene.is_alone() {
+        map::draw_empty_table(canvas, rest, scene)
+    } else if has_map(scene) && map::fits(rest) {
+        map::draw_own_table(canvas, rest, scene, Pane::Peers)
+    } else {
+        Legend::default()
+    }
+}
+
+fn hint_lines(scene: &Scene, width: usize, max_lines: usize) -> Vec<Line<'static>> {
+    let hint = if scene.demo.is_starting() {
+        Prose::plain(&text::format_startup_progress(scene.demo))
     } else if scene.hides.idle_hint {
-        String::new()
+        return Vec::new();
+    } else if let Some(command) = lone::second_node_command(scene) {
+        return lone::advice(scene, &command, width);
     } else {
         hint(scene)
     };
-
-    let mut rest = area;
-    if !hint.is_empty() {
-        let max_height = if has_map { (area.height / 4).max(2) } else { area.height };
-        let used = frame::draw_message(canvas, split_top(area, max_height).0, Style::new(), &hint);
-        rest = split_top(area, used).1;
-    }
-    let rest = padded(rest);
-    if has_map && map::fits(rest) { map::draw_own_table(canvas, rest, scene, Pane::Peers) } else { Legend::default() }
+    line::wrap(&hint.spans(scene, Style::new()), width, max_lines)
 }
 
 /// Returns what the user can do first.
-fn hint(scene: &Scene) -> String {
+fn hint(scene: &Scene) -> Prose {
     let Scene { state, ui, .. } = *scene;
     let hint = if ui.is_replay() {
         "No queries yet. Press the ) key to skip ahead."
     } else if state.program.is_awaiting_first_poll() {
-        return "The program has not responded yet.".to_owned();
+        return Prose::new("The program has not responded yet.");
     } else if state.session.program.is_some() && !state.queries.is_empty() {
         "No new queries since kadscope attached."
     } else if state.session.program.is_some() {
         "No queries since kadscope attached."
     } else if let Some(ids) = scene.demo.ids {
         let key = ids.format(ids.size() / 2);
-        return format!("Type `put {key} hello`, then `get {key}`.");
-    } else if !has_map(scene)
-        && let Some(advice) = state.advise_on_second_node()
-    {
-        return format!("Looking for peers with mDNS. To start one, {}.", text::escape(&advice));
+        return Prose::new("Type ")
+            .command(&format!("put {key} hello"))
+            .text(", then ")
+            .command(&format!("get {key}"))
+            .text(".");
     } else if !has_map(scene) {
         "Queries need a peer in the routing table."
     } else if is_full_mesh(scene) {
@@ -95,9 +104,9 @@ fn hint(scene: &Scene) -> String {
     };
     match state.explain_empty_program_table() {
         Some(reason) if state.buckets.entry_count() == 0 && state.program.has_table => {
-            text::escape(&format!("{hint} {reason}.")).into_owned()
+            Prose::new(hint).text(&format!(" {reason}."))
         }
-        _ => hint.to_owned(),
+        _ => Prose::new(hint),
     }
 }
 
@@ -159,7 +168,7 @@ impl LessonFigure {
         match self {
             Self::Keyspace(_) => "tree of the key",
             Self::Xor => "XOR distance",
-            Self::Map => "buckets",
+            Self::Map => OWN_TREE_TITLE,
             Self::Bucket(_) => "one bucket",
             Self::Copies(_) | Self::Countdown(_) => "copies",
             Self::Hops(_) => "hops",

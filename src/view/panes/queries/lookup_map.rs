@@ -11,7 +11,7 @@ use crate::{
             map::{self, KeyMap},
         },
         widgets::{
-            areas,
+            areas::{self, FRAME_HEIGHT},
             canvas::{Canvas, padded, split_top, to_u16},
             frame::{self, Legend},
         },
@@ -36,7 +36,6 @@ const MIN_USUAL_HOPS: usize = 3;
 const SMALL_MAP_OVERHEAD: u16 = 8;
 /// The most lines that a small network has a use for beyond those that it needs.
 const MAX_SPARE_HEIGHT: u16 = 6;
-const FRAME_HEIGHT: u16 = 2;
 
 /// How the inside of the pane is shared. That depends on the network and the window, but on no query.
 struct Division {

@@ -4,7 +4,7 @@ use ratatui::text::{Line, Span};
 
 use crate::view::{
     Scene,
-    widgets::{frame::Legend, line, names::Label, page_writer::PageWriter, text},
+    widgets::{frame::Legend, line, names::Label, page_writer::PageWriter, prose::Prose, text},
 };
 use kadscope_engine::{
     dht::{Key, PeerId, TAIL, newest::Criterion},
@@ -48,8 +48,11 @@ pub(crate) fn write(page: &mut PageWriter, scene: &Scene, record: &RecordEntry) 
         Evidence::None => {
             let kind = if record.identity.provider().is_some() { RecordKind::Provider } else { RecordKind::Value };
             let can_check = !ui.is_replay() && !scene.hides.controls && state.session.program.is_none();
-            let advice = format!(" Type `{}` to check.", state.copies_command(kind, key));
-            page.note(&format!("Not checked.{}", if can_check { &advice } else { "" }));
+            let mut note = Prose::new("Not checked.");
+            if can_check {
+                note = note.text(" Type ").command(&state.copies_command(kind, key)).text(" to check.");
+            }
+            page.advice(scene, &note);
             return Legend::default();
         }
         Evidence::Seen(_) if holders.peers_with(Holding::Copy).next().is_none() => {}

@@ -13,6 +13,7 @@ use crate::view::{
         line::{self, part},
         names,
         page_writer::{Answer, PageWriter},
+        prose::Prose,
         query_status, text,
         xor::{self, Operand},
     },
@@ -139,7 +140,7 @@ pub(crate) fn write_value(page: &mut PageWriter, scene: &Scene, record: &RecordE
     page.heading(&format!("Value, {}", pluralize(record.size, "byte")));
     let Some(value) = record.value.as_deref() else {
         let reason = if record.size > MAX_SHOWN { "is too large to be shown here" } else { "was not reported" };
-        return page.note(&format!("This value {reason}. Use `get` to fetch it."));
+        return page.advice(scene, &Prose::new("This value ").text(reason).markup(". Use `get` to fetch it."));
     };
 
     if let Some(signed) = SignedValue::decode(&record.identity.key, value) {

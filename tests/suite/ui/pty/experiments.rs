@@ -111,7 +111,10 @@ mod slow {
             }
             // Before the first Enter, a demo only offers its tour.
             stop_holders(&mut session, step > 0 || arguments[0] == "learn");
-            session.run("", "put greeting hello   (press Enter");
+            session.run(
+                "",
+                if arguments[0] == "learn" { "put greeting hello   (press Enter" } else { "Enter to continue" },
+            );
         }
         panic!("the script has more than {MAX_STEPS} steps");
     }

@@ -119,7 +119,7 @@ fn indic_text_leaves_no_stray_letters_and_shifts_no_border() {
 #[test]
 fn panel_of_an_editor_shows_all_panes_and_every_holder() {
     let mut session = Terminal::start_with_size(pty_size(15, 147), KADSCOPE_BIN, &["demo"], &[]);
-    session.wait_for("4 closest");
+    session.wait_for("your hash");
     session.type_keys("put color blue\nget color\n");
     session.wait_for("blue (found");
     session.wait_for_screen("four holders with names", |screen| screen.matches("■ n").count() == 4);

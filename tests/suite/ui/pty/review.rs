@@ -68,7 +68,7 @@ fn retrace(arguments: &[&str], ready_marker: &str, expected_commands: &[&str]) {
 
 #[test]
 fn tour_is_retraced_as_it_was_shown() {
-    retrace(&["demo", "--k", "4", "--seed", "43"], "You know only 25 nodes", &["put", "be", "kill", "get"]);
+    retrace(&["demo", "--k", "4", "--seed", "43"], "You know only 25 (○)", &["put", "be", "kill", "get"]);
 }
 
 #[test]

@@ -13,8 +13,9 @@ use crate::common::{
 };
 
 /// A part of each caption of the tour, in order.
-const CAPTIONS: [&str; 9] = [
+const CAPTIONS: [&str; 10] = [
     FIRST_CAPTION,
+    "How do you find them?",
     "so quickly?",
     "sorted around you",
     "Every node has such buckets",
@@ -24,9 +25,9 @@ const CAPTIONS: [&str; 9] = [
     "The value survived",
     LAST_CAPTION,
 ];
-pub(super) const FIRST_CAPTION: &str = "How do you find those";
+pub(super) const FIRST_CAPTION: &str = "yet you can find any value";
 const LAST_CAPTION: &str = "That was the tour";
-const OFFER_NOTICE: &str = "Press Enter on an empty line for a guided tour";
+const OFFER_NOTICE: &str = "Enter tour";
 const PAUSED_NOTICE: &str = "Tour paused.";
 const MAX_PRESSES: usize = 25;
 
@@ -58,6 +59,7 @@ fn play_tour(mut session: Terminal, on_caption: impl Fn(&mut Terminal, usize)) -
         let state = wait_for_invitation(&session);
         assert!((1..=2).contains(&state.caption_lines.len()), "{}", session.contents());
         assert_shows_all_panes(&session);
+        session.assert_hides("You knew ");
 
         let caption = CAPTIONS.into_iter().find(|caption| state.caption().contains(caption));
         if let Some(caption) = caption
@@ -94,7 +96,7 @@ fn assert_shows_all_panes(session: &Terminal) {
 
 /// Runs a command that the tour did not suggest, and checks that the card gives way to one line.
 fn pause_tour(session: &mut Terminal, key: &str) {
-    let notice = if session.contents().contains("put greeting hello   (press") { OFFER_NOTICE } else { PAUSED_NOTICE };
+    let notice = if session.unwrapped_text().contains(FIRST_CAPTION) { OFFER_NOTICE } else { PAUSED_NOTICE };
     session.run(&format!("closest {key}"), &format!("closest {key}: "));
     session.assert_shows(notice);
     session.assert_hides("╭ Tour");
@@ -157,7 +159,7 @@ fn suggested_command_continues_paused_tour() {
 /// The commands are typed at once, either as early as possible or after the first screen is complete.
 #[test]
 fn readme_commands_give_their_results_on_normal_screen() {
-    for marker in ["n0>", "hash of “"] {
+    for marker in ["n0>", "your hash"] {
         let mut session = Terminal::start(&["demo"]);
         session.wait_for(marker);
         session.type_keys("put color blue\rget color\r");
@@ -178,7 +180,8 @@ fn readme_commands_give_their_results_on_normal_screen() {
 #[test]
 fn get_typed_during_tour_waits_for_put_of_same_key() {
     let mut session = Terminal::start(&["demo", "60", "--seed", "7", "--latency", "100ms"]);
-    session.wait_for("put greeting hello   (press Enter to run it");
+    session.wait_for_wrapped(FIRST_CAPTION);
+    session.run("", "put greeting hello   (press Enter to run it");
     session.type_keys("put greeting hello\rget greeting\r");
     session.type_keys(key::F5);
     session.wait_for("get greeting: hello (found here and at 20 peers)");
@@ -258,6 +261,28 @@ fn tour_offers_to_start_over_only_if_its_own_key_is_stored() {
     session.wait_for("press Enter to start over");
     session.type_keys(key::ENTER);
     session.wait_for_wrapped(FIRST_CAPTION);
-    session.wait_for("□ closest");
+    session.run("", "□ closest");
+
+    session.run("put greeting other", "put greeting: acknowledged");
+    session.run("", "You have already stored the tour's key");
     session.terminate();
+}
+
+#[test]
+fn typing_the_suggested_put_advances_the_tour() {
+    let mut session = start_tour("200", "43");
+    session.run("", "put greeting hello   (press");
+    session.type_line("put greeting hello");
+    session.wait_for_wrapped("so quickly?");
+    session.terminate();
+}
+
+#[test]
+fn tour_can_be_played_after_the_commands_of_the_readme() {
+    let mut session = start_tour("200", "43");
+    session.type_keys("put color blue\rbe far:1\rget color\r");
+    session.wait_for("get color: blue (found at 4 peers)");
+    session.run("", "n0>  press Enter to continue");
+    session.wait_for("◂ your hash");
+    assert_eq!(play_tour(session, |_, _| {}).captions, CAPTIONS);
 }

@@ -191,7 +191,7 @@ fn result_that_does_not_fit_starts_with_its_warning() {
 
 #[test]
 fn title_names_bucket_map_until_first_query() {
-    assert_shows(&panes::demo_network(40).screen(120, 36), "F4 Queries · buckets ─");
+    assert_shows(&panes::demo_network(40).screen(120, 36), "F4 Queries · none yet · your tree ─");
     assert_shows(&lookups::done().at_prompt().screen(120, 36), "hash (↓ closer)");
 }
 
@@ -239,7 +239,7 @@ fn routine_queries_leave_typed_ones_in_the_list() {
 #[test]
 fn lone_node_looks_for_peers_and_logs_each_discovery_once() {
     let mut world = World::real(true);
-    assert_shows(&world.screen(120, 36), "Looking for peers with mDNS");
+    assert_shows(&world.screen(120, 36), "No other node yet");
     for number in [1, 2, 1] {
         world.apply(1.0, NodeEvent::PeerDiscovered { peer: id(number), via: Via::Mdns, addresses: Vec::new() });
     }

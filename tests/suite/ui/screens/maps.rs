@@ -145,7 +145,7 @@ fn large_network_has_bars_and_keeps_nodes_that_matter() {
     let far_nodes = world.demo.count_running_with_cpl(&world.state.position, 0);
 
     for (width, height) in [(80, 24), (250, 70)] {
-        assert_shows(&table_map(world.clone()).screen(width, height), "█ nodes");
+        assert_shows(&table_map(world.clone()).screen(width, height), "█ • nodes");
         assert_shows(&network_map(world.clone()).screen(width, height), "20 closest");
     }
 

@@ -37,7 +37,7 @@ fn showing_figure(name: &str) -> World {
     world.with_script(&["# Look.", &format!("#! show {name}"), "get greeting"])
 }
 
-fn tour() -> World {
+pub(super) fn tour() -> World {
     let world = panes::demo_network_with_k(NODE_COUNT, 4);
     let script = Some(Script::tour(&world.state.position));
     world.with_options(UiOptions { script, ..UiOptions::default() })
@@ -330,8 +330,8 @@ fn slide_directive_shows_caption_until_enter() {
 #[test]
 fn tour_offers_enter_only_at_the_prompt() {
     let world = tour().after(Action::Paste("closest tea".to_owned())).after(Action::Submit);
-    assert_shows(&world.screen(80, 24), "New here? Press Enter");
-    assert_shows(&world.with_pane(Pane::Peers).screen(80, 24), "New here? Press Esc");
+    assert_shows(&world.screen(80, 24), "Enter tour");
+    assert_hides(&world.with_pane(Pane::Peers).screen(80, 24), "Enter tour");
 }
 
 #[test]

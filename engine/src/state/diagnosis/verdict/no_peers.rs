@@ -106,8 +106,8 @@ fn are_bootstrap_peers_down(state: &State) -> bool {
 }
 
 impl State {
-    /// Says how to start a peer that mDNS would find, and that could join this node.
-    pub fn advise_on_second_node(&self) -> Option<String> {
+    /// Returns the shell command for a peer that mDNS would find, and that could join this node.
+    pub fn second_node_command(&self) -> Option<String> {
         let is_loopback = |address| AddressScope::from_address(address) == Some(AddressScope::Machine);
         let is_on_loopback = !self.listen_addresses.is_empty() && self.listen_addresses.iter().all(is_loopback);
         let is_local = self.mdns.loopback.is_some();
@@ -123,8 +123,7 @@ impl State {
         if self.swarm_key_fingerprint.is_some() {
             words.push("--swarm-key FILE".to_owned());
         }
-        let elsewhere = if is_local { "" } else { ", or on another machine in this network" };
-        Some(format!("run `{}` in another terminal{elsewhere}", words.join(" ")))
+        Some(words.join(" "))
     }
 
     /// Says what has become of the known servers, if all of them are gone.

@@ -96,6 +96,10 @@ impl Column {
         Self { near, ..Self::new(Shape::Empty, 0, cpls.clone(), branch_prefix(tree, *cpls.start())) }
     }
 
+    fn center(tree: &Tree) -> Self {
+        Self::new(Shape::Center, 0, KEY_BITS..=KEY_BITS, Prefix { sample: tree.position, len: KEY_BITS })
+    }
+
     /// Joins neighbors, given from the farthest to the nearest.
     fn join(parts: &[Self]) -> Self {
         let [first, .., last] = parts else { return parts[0].clone() };
@@ -211,6 +215,9 @@ pub(super) fn min_height(tree: &Tree, columns: &[Column]) -> usize {
 
 /// Returns the columns for a width and a height above the ground, from the farthest to the center.
 pub(super) fn choose(tree: &Tree, width: usize, height: usize) -> Vec<Column> {
+    if tree.node_count() == 0 {
+        return empty_columns(tree, width, height);
+    }
     let mut plan = Plan { tree, parts: smallest_parts(tree), cuts: BTreeSet::new(), shows_gaps: false, width, height };
     let parts = plan.parts.clone();
     let branch_cuts: Vec<usize> = (1..parts.len()).filter(|cut| parts[cut - 1].cpls != parts[*cut].cpls).collect();
@@ -246,6 +253,13 @@ pub(super) fn choose(tree: &Tree, width: usize, height: usize) -> Vec<Column> {
         end = start;
     }
     plan.columns()
+}
+
+/// Returns a column for each level that fits, and the center.
+fn empty_columns(tree: &Tree, width: usize, height: usize) -> Vec<Column> {
+    let room = ((width + 1) / (EMPTY_WIDTH + 1)).min(height) - 1;
+    let levels = (0..).take(tree.levels.len().clamp(1, room));
+    levels.map(|cpl| Column::empty(tree, cpl..=cpl)).chain([Column::center(tree)]).collect()
 }
 
 /// Returns a leaf for each listed node, and a pile for the other nodes of each level. The farthest comes first.
@@ -301,7 +315,7 @@ impl Plan<'_> {
         let mut columns = Vec::new();
         let mut start = 0;
         let mut next_cpl = 0;
-        for end in self.cuts.iter().copied().chain([self.parts.len()]).filter(|end| *end > 0) {
+        for end in self.cuts.iter().copied().chain([self.parts.len()]) {
             let column = Column::join(&self.parts[start..end]);
             // The first fork must be that of the first bit, even if all nodes are on one side of it.
             if *column.cpls.start() > next_cpl && (self.shows_gaps || start == 0) {
@@ -311,11 +325,7 @@ impl Plan<'_> {
             next_cpl = column.cpls.end() + 1;
             columns.push(column);
         }
-        if columns.is_empty() {
-            columns.push(Column::empty(self.tree, 0..=0));
-        }
-        let center = Prefix { sample: self.tree.position, len: KEY_BITS };
-        columns.push(Column::new(Shape::Center, 0, KEY_BITS..=KEY_BITS, center));
+        columns.push(Column::center(self.tree));
         columns
     }
 }

@@ -31,6 +31,9 @@ use kadscope_engine::dht::IdSpace;
 /// The rows below the ground that every map has: the names and the bracket.
 const MIN_FOOT_HEIGHT: usize = 2;
 const MAX_STEP: usize = 3;
+/// The tree of a lone node has no piles to fill its area, so its branches grow instead.
+const MAX_LONE_STEP: usize = 4;
+const MAX_LONE_WIDTH: usize = 22;
 const MAX_LEAF_WIDTH: usize = 12;
 const MAX_PILE_WIDTH: usize = 17;
 /// Slim piles are tried first, because their heights are easier to compare.
@@ -89,7 +92,7 @@ impl<'a> Grid<'a> {
         let mut spare = (height - MIN_FOOT_HEIGHT).saturating_sub(columns::min_height(tree, &columns));
         let top = usize::from(spare > 0);
         spare -= top;
-        let has_route = tree.route.is_some() && !tree.is_below_lookup && spare > 0;
+        let has_route = tree.route.is_some() && !tree.hides_route && spare > 0;
         spare -= usize::from(has_route);
         let has_tall_pile = columns.iter().any(|column| column.count > MAX_LOW_PILE);
         let max_label_rows = 1 + if has_tall_pile { spare.div_ceil(SPARE_ROWS_PER_LABEL) } else { spare };
@@ -173,8 +176,9 @@ impl<'a> Grid<'a> {
             kinds.push((MIN_BRAILLE_WIDTH..=width).map(|width| Scale::Braille { width }).collect());
         }
 
+        let max_step = if self.tree.is_lone() { MAX_LONE_STEP } else { MAX_STEP };
         for scales in kinds {
-            for step in (1..=MAX_STEP).rev() {
+            for step in (1..=max_step).rev() {
                 if let Some(scale) = scales.iter().find(|scale| self.needed_rows(**scale, step) <= rows) {
                     return (*scale, step);
                 }
@@ -245,6 +249,7 @@ fn place(tree: &Tree, columns: &[Column], width: usize) -> Vec<Range<usize>> {
         (Shape::Pile, MAX_PILE_WIDTH),
         (Shape::Leaf, MAX_LEAF_WIDTH),
         (Shape::Pile, MAX_PILE_WIDTH),
+        (Shape::Empty, if tree.is_lone() { MAX_LONE_WIDTH } else { 0 }),
         (Shape::Center, MAX_LEAF_WIDTH),
     ];
     for (shape, limit) in turns.repeat(MAX_PILE_WIDTH) {

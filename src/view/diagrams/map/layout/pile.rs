@@ -80,7 +80,7 @@ pub(super) fn draw(figure: &mut Figure, grid: &Grid, index: usize, rows_below_gr
     } else {
         // Beside "you", a copy without a name would seem to be this node's. The sentence above still counts it.
         pile.nodes.retain(|(_, node)| !(is_above_you && node.mark.is_copy()));
-        let without_room = pile.draw_notes(figure);
+        let without_room = pile.draw_notes(figure, is_above_you);
         let covered_rows = pile.draw_tallies_over_mass(figure, &without_room);
         pile.draw_mass(figure, covered_rows).max(covered_rows)
     };
@@ -96,8 +96,10 @@ pub(super) fn draw(figure: &mut Figure, grid: &Grid, index: usize, rows_below_gr
 fn format_count(grid: &Grid, index: usize) -> String {
     let count = grid.columns[index].count;
     let with_unit = |index: usize| format!("{} {}", grid.columns[index].count, grid.tree.unit);
-    let fits = |index: usize| with_unit(index).len() <= grid.spans[index].len();
-    if count > 1 && (grid.piles().all(fits) || grid.piles().next() == Some(index) && fits(index)) {
+    let fits = |index: usize, margin: usize| with_unit(index).len() + margin <= grid.spans[index].len();
+    // Columns are one blank apart, which would join two such labels into one phrase.
+    let all_fit = grid.piles().all(|pile| fits(pile, 1));
+    if count > 1 && (all_fit || grid.piles().next() == Some(index) && fits(index, 0)) {
         with_unit(index)
     } else if count.to_string().len() <= grid.spans[index].len() {
         count.to_string()
@@ -187,7 +189,7 @@ impl Pile<'_> {
     /// Shows the marks of a pile of dots or a bar: a row of single nodes, and a count for each kind that is too many.
     ///
     /// Returns the counts for which there was no room below the ground.
-    fn draw_notes(&mut self, figure: &mut Figure) -> BTreeMap<Mark, usize> {
+    fn draw_notes(&mut self, figure: &mut Figure, is_above_you: bool) -> BTreeMap<Mark, usize> {
         let mut counts = self.tallies.clone();
         let mut singles: Vec<Glyph> = Vec::new();
         for (_, node) in self.nodes.iter().filter(|(_, node)| node.mark != Mark::Plain) {
@@ -214,7 +216,12 @@ impl Pile<'_> {
             self.count -= row.len();
         }
         counts.retain(|mark, count| {
-            let lines = self.format_tally(*mark, *count, self.note_end - self.note_y);
+            let max_lines = self.note_end - self.note_y;
+            let lines = if is_above_you && *mark == Mark::InTable {
+                self.format_share_of_table(*count, max_lines)
+            } else {
+                self.format_tally(*mark, *count, max_lines)
+            };
             for line in &lines {
                 self.draw_tally_line(figure, *mark, line, self.note_y);
                 self.note_y += 1;
@@ -256,6 +263,13 @@ impl Pile<'_> {
             lines.len() <= max_lines && lines.iter().all(|line| text::width(line) <= self.width())
         };
         wordings.into_iter().find(fits).unwrap_or_default()
+    }
+
+    /// Returns "21 of 25", or nothing. Below "you", a bare count would seem to be all that this node knows.
+    fn format_share_of_table(&self, count: usize, max_lines: usize) -> Vec<String> {
+        let share = format!("{count} of {}", self.grid.tree.table_size);
+        let wordings = [format!("{share} known"), format!("{share} {}", Mark::InTable.glyph()), share];
+        Vec::from_iter(wordings.into_iter().find(|wording| max_lines > 0 && text::width(wording) <= self.width()))
     }
 
     fn draw_tally_line(&self, figure: &mut Figure, mark: Mark, line: &str, y: usize) {
