@@ -18,7 +18,11 @@ use kadscope_engine::{
     remote::{self, AttachTarget},
 };
 use tokio::runtime::Runtime;
-use tracing_subscriber::EnvFilter;
+use tracing_subscriber::{
+    EnvFilter,
+    filter::{FilterExt as _, LevelFilter},
+    prelude::*,
+};
 
 /// The environment variable with the filter for the log, such as `debug` or `libp2p_kad=trace`.
 const LOG_FILTER_ENV_VAR: &str = "KADSCOPE_LOG";
@@ -128,9 +132,13 @@ fn forward(target: &AttachTarget) -> Result<ExitReason, Error> {
 
 /// Sends the log to a file. Without this call, logging is off and costs nothing.
 fn init_logging(path: &Path) -> Result<(), Error> {
-    let directives = env::var(LOG_FILTER_ENV_VAR).unwrap_or_else(|_| "info".to_owned());
-    let filter = EnvFilter::try_new(directives)?;
+    let filter = match env::var(LOG_FILTER_ENV_VAR) {
+        Ok(directives) => EnvFilter::try_new(directives)?.or(LevelFilter::OFF),
+        // `RUST_LOG` may be meant for another program, so it can neither silence the log nor cause an error.
+        Err(_) => EnvFilter::try_from_default_env().unwrap_or_default().or(LevelFilter::INFO),
+    };
     let writer = log::open(path).map_err(|error| Error::OpenLog(path.to_owned(), error))?;
-    tracing_subscriber::fmt().with_env_filter(filter).with_ansi(false).with_writer(writer).init();
+    let layer = tracing_subscriber::fmt::layer().with_ansi(false).with_writer(writer);
+    tracing_subscriber::registry().with(layer.with_filter(filter)).init();
     Ok(())
 }

@@ -15,7 +15,12 @@ use kadscope_engine::{
 };
 
 /// Replaces clap's suggestions with a whole command line, if the intent is clear.
-pub(super) fn suggest_command_line(mut error: clap::Error, args: &[OsString]) -> clap::Error {
+pub(super) fn suggest_command_line(error: clap::Error, args: &[OsString]) -> clap::Error {
+    if let Some(ContextValue::String(option)) = error.get(ContextKind::InvalidArg)
+        && matches!(option.as_str(), "-v" | "--verbose")
+    {
+        return with_tip(error, "to write a log, use `--log FILE`; set KADSCOPE_LOG=debug for more detail".to_owned());
+    }
     let typed: Option<Vec<String>> = args.iter().map(|arg| arg.to_str().map(str::to_owned)).collect();
     let Some(typed) = typed else { return error };
     let mut corrected = correct_ports(&typed);
@@ -34,6 +39,10 @@ pub(super) fn suggest_command_line(mut error: clap::Error, args: &[OsString]) ->
 
     let words: Vec<String> = corrected.iter().skip(1).map(|arg| shell_quote(arg)).collect();
     let tip = format!("run `kadscope {}`", escape_unsafe_chars(&words.join(" ")));
+    with_tip(error, tip)
+}
+
+fn with_tip(mut error: clap::Error, tip: String) -> clap::Error {
     error.remove(ContextKind::SuggestedArg);
     error.remove(ContextKind::SuggestedSubcommand);
     error.remove(ContextKind::Usage);

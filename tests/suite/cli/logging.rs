@@ -8,15 +8,12 @@ use crate::common::{
     temp_dir,
 };
 
-/// Runs commands in a small demo network, and returns the log. Without a `filter`, the default applies.
-fn run_with_log(filter: Option<&str>, commands: &[&str]) -> String {
+/// Runs commands in a small demo network, and returns the log.
+fn run_with_log(variables: &[(&str, &str)], commands: &[&str]) -> String {
     let dir = tempfile::tempdir().expect("failed to create a temp dir");
     let mut command = kadscope();
     command.args(["run", "--demo", "5", "--seed", "8", "--log", "log"]).args(command_args(commands));
-    command.current_dir(&dir);
-    if let Some(filter) = filter {
-        command.env("KADSCOPE_LOG", filter);
-    }
+    command.current_dir(&dir).envs(variables.iter().copied());
 
     let output = command.run_to_end().expect("failed to run kadscope");
     assert!(output.status.success(), "{output:?}");
@@ -25,7 +22,7 @@ fn run_with_log(filter: Option<&str>, commands: &[&str]) -> String {
 
 #[test]
 fn default_log_shows_decisions() {
-    let log = run_with_log(None, &["dial n1", "put --region coffee black", "copies coffee"]);
+    let log = run_with_log(&[], &["dial n1", "put --region coffee black", "copies coffee"]);
 
     assert_contains(&log, "kadscope::demo: waking n1");
     assert_contains(&log, "kadscope::dial: dialing for a command");
@@ -34,12 +31,33 @@ fn default_log_shows_decisions() {
 }
 
 #[test]
+fn rust_log_only_adds_to_the_default() {
+    for (value, adds_debug) in
+        [("debug", true), ("off,libp2p_swarm=debug", true), ("kadscope=off", false), ("", false), ("a=b=c", false)]
+    {
+        let log = run_with_log(&[("RUST_LOG", value)], &["dial n1"]);
+        assert_contains(&log, "kadscope::dial: dialing for a command");
+        assert_eq!(log.contains(" DEBUG "), adds_debug, "{value}");
+    }
+    assert_eq!(run_with_log(&[("RUST_LOG", "debug"), ("KADSCOPE_LOG", "off")], &["dial n1"]), "");
+}
+
+#[test]
+fn verbose_points_to_the_log() {
+    for args in [&["-v"][..], &["demo", "-vv"], &["run", "--verbose"]] {
+        let output = kadscope().args(args).run_to_end().expect("failed to run kadscope");
+        assert_eq!(output.status.code(), Some(2));
+        assert_contains(&combined_output(&output), "--log FILE");
+    }
+}
+
+#[test]
 fn log_shows_keys_but_no_values() {
     const WORD: &str = "espresso";
 
     // A value of this size is read back after it has been stored.
     let put = format!("put --region coffee {}", WORD.repeat(1_100));
-    let log = run_with_log(Some("debug,kadscope=trace"), &[&put, "get coffee", "copies coffee"]);
+    let log = run_with_log(&[("KADSCOPE_LOG", "debug,kadscope=trace")], &[&put, "get coffee", "copies coffee"]);
 
     assert_contains(&log, "kadscope::query: reading back a large value");
     assert_contains(&log, r#"key="coffee""#);
