@@ -288,6 +288,9 @@ pub fn action_for_event(event: &Event, ui: &Ui, target: Option<ClickTarget>) -> 
     match event {
         Event::Key(key) if key.kind != KeyEventKind::Release => key_action(key, ui),
         Event::Paste(text) => Some(Action::Paste(text.clone())),
+        Event::Mouse(MouseEvent { kind: MouseEventKind::Down(MouseButton::Right | MouseButton::Middle), .. }) => {
+            Some(Action::ExplainMouse)
+        }
         Event::Mouse(mouse) => mouse_action(*mouse, ui, target?),
         Event::Key(_) | Event::Resize(..) | Event::FocusGained | Event::FocusLost => None,
     }

@@ -7,23 +7,25 @@
 mod clipboard;
 mod escape;
 pub mod guard;
+mod input;
 mod repaint;
+
+pub use input::spawn_event_reader;
 
 use std::{
     backtrace::{Backtrace, BacktraceStatus},
     env,
     io::{self, BufWriter, IsTerminal, Stdout, Write, stdin, stdout},
-    mem::ManuallyDrop,
+    mem::{self, ManuallyDrop},
     panic::{self, PanicHookInfo},
     sync::Once,
     thread,
-    time::Duration,
 };
 
 use crossterm::{
     clipboard::CopyToClipboard,
     cursor::{Hide, MoveTo, RestorePosition, SavePosition, Show},
-    event::{self, DisableBracketedPaste, EnableBracketedPaste, Event, KeyCode},
+    event::{DisableBracketedPaste, EnableBracketedPaste},
     execute, queue,
     style::Print,
     terminal::{
@@ -37,32 +39,19 @@ use ratatui::{
     backend::CrosstermBackend,
     layout::{Rect, Size},
 };
-use tokio::{
-    sync::{Notify, mpsc},
-    task::JoinHandle,
-};
+use tokio::{sync::Notify, task::JoinHandle};
 
 use guard::Guard;
 use kadscope_engine::files;
 use repaint::UncertainRows;
 
-/// The number of input events that can be queued while a frame is drawn. It is more than anyone types in the 33 ms of a
-/// frame, and a paste is a single event.
-const EVENT_QUEUE_CAPACITY: usize = 64;
-
-/// How often to check for a hangup while no input arrives.
-const HANGUP_CHECK_INTERVAL: Duration = Duration::from_secs(1);
-
-/// The longest pause between two characters of one escape sequence.
-const ESCAPE_SEQUENCE_TIMEOUT: Duration = Duration::from_millis(20);
-
 /// The size of the output buffer. It holds a whole frame, so that drawing takes few writes.
 const FRAME_BUFFER_BYTES: usize = 64 * 1024;
 
-/// Enables reports of clicks and the wheel, with coordinates that work for any window size. crossterm's own command
-/// would also enable reports of every mouse movement.
-const ENABLE_MOUSE: &str = "\x1b[?1000h\x1b[?1006h";
-const DISABLE_MOUSE: &str = "\x1b[?1006l\x1b[?1000l";
+/// Enables reports of clicks and the wheel, with coordinates that work for any window size, and of the window's focus.
+/// crossterm's own command would also enable reports of every mouse movement.
+const ENABLE_MOUSE: &str = "\x1b[?1000h\x1b[?1006h\x1b[?1004h";
+const DISABLE_MOUSE: &str = "\x1b[?1004l\x1b[?1006l\x1b[?1000l";
 
 /// The prefixes of `TERM` for terminals with at most 16 colors.
 const BASIC_COLOR_TERMS: [&str; 8] = ["linux", "screen", "ansi", "vt", "cons25", "rxvt", "dtterm", "sun"];
@@ -117,6 +106,9 @@ pub trait Screen {
     /// # Errors
     /// Returns an error if writing to the terminal fails.
     fn clear(&mut self) -> io::Result<()>;
+
+    /// Makes the next call to [`draw`](Self::draw) write every cell. Unlike [`clear`](Self::clear), this never flickers.
+    fn rewrite(&mut self) {}
 
     /// Hands the terminal back to the shell, and blocks until the shell resumes this program.
     ///
@@ -257,49 +249,6 @@ fn locale_is_utf8(get_var: impl Fn(&str) -> Option<String>) -> bool {
     locale.contains("utf-8") || locale.contains("utf8")
 }
 
-/// Spawns a thread that reads keys, pastes and resizes, and returns the receiver for these events.
-///
-/// # Errors
-/// Returns an error if the thread cannot be spawned.
-pub fn spawn_event_reader() -> io::Result<mpsc::Receiver<Event>> {
-    let (sender, receiver) = mpsc::channel(EVENT_QUEUE_CAPACITY);
-    thread::Builder::new().name("keys".to_owned()).spawn(move || forward_events(&sender))?;
-    Ok(receiver)
-}
-
-/// Forwards input events until the receiver is dropped or the terminal hangs up.
-fn forward_events(sender: &mpsc::Sender<Event>) {
-    // This polls with a timeout, because a blocking read never returns after a hangup.
-    while let Ok(has_event) = event::poll(HANGUP_CHECK_INTERVAL) {
-        // Once the explorer has closed, input belongs to the next one, e.g. that of the next lesson.
-        if sender.is_closed() {
-            return;
-        }
-
-        if has_event {
-            let Ok(event) = event::read() else { return };
-            let is_escape = matches!(event, Event::Key(key) if key.code == KeyCode::Esc);
-            if sender.blocking_send(event).is_err() {
-                return;
-            }
-            let following =
-                if is_escape && cfg!(unix) { escape::read_rest_of_sequence(read_immediate_event) } else { Vec::new() };
-            for event in following {
-                if sender.blocking_send(event).is_err() {
-                    return;
-                }
-            }
-        } else if has_hung_up() {
-            return;
-        }
-    }
-}
-
-/// Returns the next event if it follows sooner than anyone can type.
-fn read_immediate_event() -> Option<Event> {
-    if event::poll(ESCAPE_SEQUENCE_TIMEOUT).ok()? { event::read().ok() } else { None }
-}
-
 /// Waits until any thread panics while the explorer is open.
 pub async fn wait_for_panic() {
     PANIC_NOTIFY.notified().await;
@@ -310,6 +259,7 @@ pub struct Tty {
     /// This is never dropped. Its destructor prints an error if it cannot show the cursor, which panics after a hangup.
     terminal: ManuallyDrop<Terminal<CrosstermBackend<BufWriter<Stdout>>>>,
     uncertain_rows: UncertainRows,
+    needs_rewrite: bool,
     mouse_capture: MouseCapture,
     /// The guard is `None` if it could not be started. A crash then leaves the terminal in full-screen mode.
     #[cfg_attr(windows, expect(dead_code, reason = "on Windows, the guard is only dropped"))]
@@ -339,6 +289,7 @@ impl Tty {
         let mut tty = Self {
             terminal: ManuallyDrop::new(terminal),
             uncertain_rows: UncertainRows::default(),
+            needs_rewrite: false,
             mouse_capture,
             guard,
         };
@@ -354,9 +305,16 @@ impl Screen for Tty {
         if self.terminal.get_frame().area() != screen_area() {
             self.clear()?;
         }
-        let rows = self.uncertain_rows.update(self.terminal.draw(render)?.buffer);
+        let frame = self.terminal.draw(render)?.buffer;
+        let rows = self.uncertain_rows.update(frame);
+        let whole_frame = mem::take(&mut self.needs_rewrite).then(|| frame.clone());
 
         let backend = self.terminal.backend_mut();
+        if let Some(frame) = whole_frame {
+            queue!(backend, SavePosition)?;
+            repaint::rewrite(backend, &frame)?;
+            queue!(backend, RestorePosition)?;
+        }
         for (y, row) in rows {
             queue!(backend, SavePosition)?;
             repaint::repaint(backend, y, &row)?;
@@ -386,6 +344,10 @@ impl Screen for Tty {
     fn clear(&mut self) -> io::Result<()> {
         self.uncertain_rows = UncertainRows::default();
         self.terminal.resize(screen_area())
+    }
+
+    fn rewrite(&mut self) {
+        self.needs_rewrite = true;
     }
 
     /// Stops the whole process group, as Ctrl-Z normally does. The system ignores the signal if there is no shell that
@@ -452,14 +414,14 @@ fn enable_mouse_capture() -> io::Result<()> {
     // The classic Windows console ignores the escape sequence and needs its own mode, in which it also reports resizes.
     // A failure is ignored, because the keyboard is enough to use the explorer.
     #[cfg(windows)]
-    let _ = execute!(stdout(), event::EnableMouseCapture);
+    let _ = execute!(stdout(), crossterm::event::EnableMouseCapture);
 
     execute!(stdout(), Print(ENABLE_MOUSE))
 }
 
 fn disable_mouse_capture() -> io::Result<()> {
     #[cfg(windows)]
-    let _ = execute!(stdout(), event::DisableMouseCapture);
+    let _ = execute!(stdout(), crossterm::event::DisableMouseCapture);
 
     execute!(stdout(), Print(DISABLE_MOUSE))
 }

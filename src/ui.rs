@@ -53,6 +53,8 @@ use status::{Confirmation, Status};
 /// How many rows Page Up and Page Down move. In a large window every pane shows more rows, so none is skipped.
 const ROWS_PER_PAGE: i32 = 10;
 
+const MOUSE_HINT: &str = "to select or paste text, hold Shift (on a Mac, fn or Option), or type `mouse off`";
+
 /// A part of the UI that Esc closes.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 enum Layer {
@@ -243,7 +245,7 @@ impl Ui {
         if !matches!(
             action,
             Action::Scroll(
-                ClickTarget::Lookup(..) | ClickTarget::Detail | ClickTarget::Notices | ClickTarget::Prompt,
+                ClickTarget::Lookup(..) | ClickTarget::Detail | ClickTarget::CutNotice | ClickTarget::Prompt,
                 _
             ) | Action::Explain
         ) {
@@ -317,6 +319,7 @@ impl Ui {
             Action::ShowView(number) => self.show_view(number, state, demo),
             Action::SortByNextColumn => self.change_sort(SortChange::NextColumn, state, demo),
             Action::ReverseSort => self.change_sort(SortChange::Reverse, state, demo),
+            Action::ExplainMouse => return self.show_error(MOUSE_HINT),
             Action::Redraw => return Some(Effect::Redraw),
             Action::Suspend => return Some(Effect::Suspend),
             Action::ClearOrQuit => {

@@ -5,7 +5,7 @@
 
 use std::{future::Future, io, mem, path::Path, pin::pin, time::Duration};
 
-use crossterm::event::Event;
+use crossterm::event::{Event, KeyCode};
 use tokio::{
     select,
     sync::{mpsc, watch},
@@ -252,6 +252,11 @@ impl<S: Screen> App<'_, S> {
         }
 
         for event in keymap::split_escape_prefix(event, self.ui) {
+            // Nothing tells a program that its terminal was wiped, as by Cmd-K, but people then press Enter.
+            if event.as_key_press_event().is_some_and(|key| key.code == KeyCode::Enter) {
+                self.screen.rewrite();
+                self.needs_redraw = true;
+            }
             let ui = self.display.displayed_ui(self.ui);
             if let Some(action) = keymap::action_for_event(&event, ui, self.display.click_target(&event))
                 && let Some(exit_reason) = self.on_action(action)?

@@ -1,7 +1,9 @@
-//! Recovers an escape sequence that directly follows the Esc key.
+//! Interprets what directly follows the Esc key.
 //!
-//! The two arrive together in GNU screen, which may hold back Esc, and over slow connections. crossterm then reads both
-//! escape characters as one Esc, and the rest of the sequence as typed text.
+//! GNOME Terminal writes a key with Alt in two parts, which crossterm may read as Esc and that key.
+//!
+//! Esc and an escape sequence arrive together in GNU screen, which may hold back Esc, and over slow connections.
+//! crossterm then reads both escape characters as one Esc, and the rest of the sequence as typed text.
 
 use crossterm::event::{Event, KeyCode, KeyEvent, KeyModifiers, MouseButton, MouseEvent, MouseEventKind};
 
@@ -10,9 +12,23 @@ const MAX_SEQUENCE_LEN: usize = 24;
 /// The characters after `[M` in a mouse report of the oldest format.
 const LEGACY_MOUSE_LEN: usize = 3;
 
+/// Returns the events for an Esc that has just been read, and for what follows it at once.
+pub(super) fn read_after_escape(next_event: impl FnMut() -> Option<Event>) -> Vec<Event> {
+    let mut events = read_rest_of_sequence(next_event);
+    match &mut events[..] {
+        [Event::Key(KeyEvent { code: KeyCode::Char(_) | KeyCode::Backspace, modifiers, .. })]
+            if !modifiers.contains(KeyModifiers::ALT) =>
+        {
+            modifiers.insert(KeyModifiers::ALT);
+        }
+        _ => events.insert(0, Event::Key(KeyCode::Esc.into())),
+    }
+    events
+}
+
 /// Reads what follows Esc at once. Returns the event that it encodes if it is an escape sequence, and otherwise the
 /// events as they were read. An unknown sequence is dropped.
-pub(super) fn read_rest_of_sequence(mut next_event: impl FnMut() -> Option<Event>) -> Vec<Event> {
+fn read_rest_of_sequence(mut next_event: impl FnMut() -> Option<Event>) -> Vec<Event> {
     let mut events = Vec::new();
     let mut sequence = String::new();
     while sequence.len() < MAX_SEQUENCE_LEN
@@ -57,6 +73,7 @@ fn decode(sequence: &str) -> Option<Event> {
         "[17~" => KeyCode::F(6),
         "[18~" => KeyCode::F(7),
         "[19~" => KeyCode::F(8),
+        "[I" => return Some(Event::FocusGained),
         _ => return decode_mouse(sequence).map(Event::Mouse),
     };
     Some(Event::Key(KeyEvent::from(code)))

@@ -1,4 +1,4 @@
-//! Repaints the rows that have text of uncertain width.
+//! Writes cells that ratatui takes for unchanged, above all in rows that have text of uncertain width.
 //!
 //! Terminals disagree on how wide an Indic syllable or an emoji sequence is. ratatui writes only the cells that change,
 //! and relies on the cursor to advance as it expects, so a disagreement shifts the rest of the row and leaves stray
@@ -19,7 +19,7 @@ impl UncertainRows {
     pub(super) fn update(&mut self, frame: &Buffer) -> Vec<(u16, Vec<Cell>)> {
         let previous = std::mem::take(&mut self.0);
         let mut changed = Vec::new();
-        for (y, row) in (0..).zip(frame.content.chunks(usize::from(frame.area.width.max(1)))) {
+        for (y, row) in rows(frame) {
             let old_row = previous.iter().find(|(old_y, _)| *old_y == y).map(|(_, cells)| cells.as_slice());
             let is_uncertain = row.iter().any(has_uncertain_width);
             if is_uncertain {
@@ -43,7 +43,19 @@ fn has_uncertain_width(cell: &Cell) -> bool {
 pub(super) fn repaint<B: Backend>(backend: &mut B, y: u16, row: &[Cell]) -> Result<(), B::Error> {
     let blanks: Vec<Cell> = row.iter().map(|cell| cell.clone().set_symbol(" ").clone()).collect();
     backend.draw((0..).zip(&blanks).map(|(x, cell)| (x, y, cell)))?;
+    write_row(backend, y, row)
+}
 
+/// Writes every cell of a frame over whatever the terminal shows.
+pub(super) fn rewrite<B: Backend>(backend: &mut B, frame: &Buffer) -> Result<(), B::Error> {
+    rows(frame).try_for_each(|(y, row)| write_row(backend, y, row))
+}
+
+fn rows(frame: &Buffer) -> impl Iterator<Item = (u16, &[Cell])> {
+    (0..).zip(frame.content.chunks(usize::from(frame.area.width.max(1))))
+}
+
+fn write_row<B: Backend>(backend: &mut B, y: u16, row: &[Cell]) -> Result<(), B::Error> {
     // The backend places the cursor at the start of each call.
     let mut run = Vec::new();
     let mut covered = 0;

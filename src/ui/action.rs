@@ -84,6 +84,8 @@ pub enum Action {
     SortByNextColumn,
     /// Reverse the sort order.
     ReverseSort,
+    /// Say how to select and paste text while the mouse is captured.
+    ExplainMouse,
     Redraw,
     /// Suspend the program, as Ctrl-Z does.
     Suspend,
@@ -189,7 +191,8 @@ pub enum ClickTarget {
     Candidate(usize),
     /// The completion menu, outside of any candidate.
     Menu,
-    Notices,
+    /// A notice above the prompt whose end only the log has.
+    CutNotice,
     /// An entry in the function key bar, identified by the number of its view.
     View(u8),
     /// A hint in the footer, identified by its key.

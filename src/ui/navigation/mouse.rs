@@ -30,7 +30,7 @@ impl Ui {
                 return Some(Effect::Play(PlayerCommand::SeekTime(offset)));
             }
             ClickTarget::Prompt => self.navigation.focus = Focus::Prompt,
-            ClickTarget::Notices => self.open_page(Page::Notices, state, demo),
+            ClickTarget::CutNotice => self.open_page(Page::Notices, state, demo),
             ClickTarget::View(number) => self.show_view(number, state, demo),
             // These targets are covered while a page is open.
             ClickTarget::Pane(_) | ClickTarget::Row(..) | ClickTarget::Lookup(..)
@@ -81,7 +81,7 @@ impl Ui {
             ClickTarget::Lookup(query, _) if rows > 0 => return self.open_page(Page::Query(query), state, demo),
             ClickTarget::Detail => return self.navigation.scroll.scroll_by(ScrollArea::Detail, rows),
             // The Command pane is so low that a larger step would skip notices.
-            ClickTarget::Prompt | ClickTarget::Notices => {
+            ClickTarget::Prompt | ClickTarget::CutNotice => {
                 return self.navigation.scroll.scroll_by(ScrollArea::Notices, -rows.signum());
             }
             // A row without a line is part of a chart. Charts do not scroll, and neither do the other targets.

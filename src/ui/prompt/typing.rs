@@ -9,7 +9,7 @@ use crate::{
     report::REPLAY_ONLY_MESSAGE,
     report::{self, SessionView},
     ui::{
-        Focus, Page, Pane, Script, Ui, action::Effect, lists::node_list::NodesView, player::CueTrigger,
+        Focus, MOUSE_HINT, Page, Pane, Script, Ui, action::Effect, lists::node_list::NodesView, player::CueTrigger,
         status_message::StatusMessage,
     },
 };
@@ -218,7 +218,7 @@ impl Ui {
             SessionCommand::Script(command) => return self.execute_script_command(command, line, state, demo),
             SessionCommand::Mouse { on } => {
                 let message = if on {
-                    "mouse on: to select text, drag with Shift (on a Mac, fn or Option), or type `mouse off`"
+                    &format!("mouse on: {MOUSE_HINT}")
                 } else {
                     "mouse off: your terminal now handles text selection and scrolling"
                 };

@@ -6,7 +6,7 @@ use super::*;
 pub(super) fn click_targets() -> Vec<ClickTarget> {
     let mut targets = vec![
         ClickTarget::Prompt,
-        ClickTarget::Notices,
+        ClickTarget::CutNotice,
         ClickTarget::View(6),
         ClickTarget::Page,
         ClickTarget::Menu,
@@ -60,7 +60,7 @@ fn first_click_selects_and_second_opens() {
     click(&mut ui, &state, ClickTarget::Row(Pane::Queries, Row::Query(QueryId(1)), None));
     assert_eq!(ui.top_page().cloned(), Some(Page::Query(QueryId(1))));
     perform(&mut ui, &state, [Action::Back]);
-    click(&mut ui, &state, ClickTarget::Notices);
+    click(&mut ui, &state, ClickTarget::CutNotice);
     let notice =
         ui.visible_notices(&state, &DemoNetwork::default()).next().expect("the get should have left a notice").number;
     let row = ClickTarget::PageRow(Row::Notice(notice), Some(0));

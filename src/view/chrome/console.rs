@@ -40,7 +40,7 @@ fn draw_frame(canvas: &mut Canvas, area: Rect, scene: &Scene) -> Rect {
 
 /// Draws the latest notices, and the prompt with its completion menu.
 pub(super) fn draw_contents(canvas: &mut Canvas, notices: Rect, prompt: Rect, scene: &Scene) {
-    canvas.add_click_target(notices, ClickTarget::Notices);
+    canvas.add_click_target(notices, ClickTarget::Prompt);
     canvas.add_click_target(prompt, ClickTarget::Prompt);
     notices::draw(canvas, padded(notices), scene);
     prompt::draw(canvas, prompt, scene);

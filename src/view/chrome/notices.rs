@@ -12,7 +12,7 @@ use ratatui::{
 use super::notice_summary::summarize_notices;
 use crate::ui::prompt::RefusedLine;
 use crate::{
-    ui::ScrollArea,
+    ui::{ClickTarget, ScrollArea},
     view::{
         Scene,
         widgets::{
@@ -47,21 +47,30 @@ pub(crate) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene) {
         if room == 0 {
             break;
         }
-        lines.splice(0..0, fit_notice(scene, &message, tone, width, room));
+        let notice = fit_notice(scene, &message, tone, width, room);
+        if notice.is_cut {
+            canvas.add_click_target(Rect { height: to_u16(room), ..area }, ClickTarget::CutNotice);
+        }
+        lines.splice(0..0, notice.lines);
     }
     lines.splice(0..0, vec![Line::default(); height.saturating_sub(lines.len())]);
     canvas.write_lines(area, lines);
 }
 
+struct FittedNotice {
+    lines: Vec<Line<'static>>,
+    is_cut: bool,
+}
+
 /// Wraps a notice into at most `max_lines` lines. If it is longer, its warning comes first, and it points to the log.
-fn fit_notice(scene: &Scene, message: &Message, tone: Tone, width: usize, max_lines: usize) -> Vec<Line<'static>> {
+fn fit_notice(scene: &Scene, message: &Message, tone: Tone, width: usize, max_lines: usize) -> FittedNotice {
     let wrap = |message: &Message, line_count: usize| {
         let text = names::render_result(scene, message);
         notice_lines(scene.theme, text::visible_prefix(&text, width, line_count), tone, width, line_count)
     };
     let whole = wrap(message, max_lines + 1);
     if whole.len() <= max_lines {
-        return whole;
+        return FittedNotice { lines: whole, is_cut: false };
     }
 
     let mut lines = wrap(&message.with_warning_first(), max_lines);
@@ -72,7 +81,7 @@ fn fit_notice(scene: &Scene, message: &Message, tone: Tone, width: usize, max_li
         *last = line::truncate(std::mem::take(last), width - hint.len());
         last.push_span(Span::styled(hint, scene.theme.quiet));
     }
-    lines
+    FittedNotice { lines, is_cut: true }
 }
 
 /// Returns the notices to show, newest first. The in-process address of a demo node is of no use to anyone.
@@ -99,7 +108,7 @@ pub(crate) fn newest_height(scene: &Scene, width: u16, max_lines: u16) -> u16 {
         && !scene.hides.narration
         && let Some((message, tone)) = messages(scene).next()
     {
-        lines = fit_notice(scene, &message, tone, width, max_lines);
+        lines = fit_notice(scene, &message, tone, width, max_lines).lines;
     }
     to_u16(lines.len())
 }
@@ -107,7 +116,7 @@ pub(crate) fn newest_height(scene: &Scene, width: u16, max_lines: u16) -> u16 {
 /// Returns how many lines the newest notice needs if it is a problem, or else 0.
 pub(crate) fn problem_height(scene: &Scene, width: u16, max_lines: u16) -> u16 {
     let Some((message, tone @ Tone::Problem)) = messages(scene).next() else { return 0 };
-    to_u16(fit_notice(scene, &message, tone, width.into(), max_lines.into()).len())
+    to_u16(fit_notice(scene, &message, tone, width.into(), max_lines.into()).lines.len())
 }
 
 /// Returns the lines that the notices may take from an enlarged picture. The caption of a slide states the result

@@ -58,6 +58,11 @@ pub(crate) struct Output {
 
 impl Output {
     /// Appends bytes. An unfinished frame is held back, so that tests never see a half-drawn screen.
+    pub(crate) fn reports_focus(&self) -> bool {
+        let text = String::from_utf8_lossy(&self.bytes);
+        text.rfind("\x1b[?1004h") > text.rfind("\x1b[?1004l")
+    }
+
     fn append(&mut self, chunk: &[u8]) {
         self.bytes.extend_from_slice(chunk);
         let pending = &self.bytes[self.processed..];
@@ -305,7 +310,11 @@ impl Terminal {
             let output = lock(&self.output);
             let screen = output.terminal.screen();
             let has_mouse = screen.mouse_protocol_mode() != MouseProtocolMode::None;
-            !screen.alternate_screen() && !screen.hide_cursor() && !screen.bracketed_paste() && !has_mouse
+            !screen.alternate_screen()
+                && !screen.hide_cursor()
+                && !screen.bracketed_paste()
+                && !has_mouse
+                && !output.reports_focus()
         };
         // The last bytes may not have been read yet.
         wait_until(has_default_modes, || {

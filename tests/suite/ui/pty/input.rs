@@ -5,7 +5,7 @@ use vt100::MouseProtocolMode;
 
 use super::read_file;
 use crate::common::{
-    terminal::{MouseButton, Terminal, key},
+    terminal::{MouseButton, Terminal, key, lock},
     wait::wait_until,
 };
 
@@ -42,6 +42,7 @@ fn mouse_selects_opens_scrolls_and_can_be_disabled() {
     session.type_keys(key::CTRL_C);
     session.type_line("mouse off");
     wait_until(|| session.mouse_mode() == MouseProtocolMode::None, || "mouse input is still on".to_owned());
+    assert!(!lock(&session.output).reports_focus());
     session.type_line("mouse on");
     session.quit();
 }
@@ -170,4 +171,74 @@ fn log_shows_a_change_that_was_made_from_another_node() {
     session.run("log", "Notices, newest first");
     session.wait_for("the partition has ended");
     session.terminate();
+}
+
+#[test]
+fn click_that_focuses_the_window_does_nothing_else() {
+    let mut session = Terminal::start_small_demo();
+    let label = session.locate("F5 Log");
+    assert!(lock(&session.output).reports_focus());
+    let place = format!("{};{}", label.column, label.row);
+    session.type_keys(&format!("\x1b[I\x1b[<0;{place}M\x1b[<0;{place}mget a"));
+    session.wait_for("n0> get a");
+    session.assert_hides("╭ F5 Log");
+
+    session.use_mouse(MouseButton::Left, label);
+    session.wait_for("╭ F5 Log");
+    session.terminate();
+}
+
+#[test]
+fn click_on_a_result_focuses_the_prompt() {
+    let mut session = Terminal::start_small_demo();
+    session.run("put a b", "put a: acknowledged");
+    session.type_keys(key::F2);
+    session.wait_for("Esc back");
+    session.use_mouse(MouseButton::Left, session.locate("put a: acknowledged"));
+    session.wait_until_hidden("Esc back");
+    session.assert_shows("↑↓ history");
+    session.quit();
+}
+
+#[test]
+fn right_and_middle_clicks_say_how_to_paste() {
+    let mut session = Terminal::start_small_demo();
+    for (button, typed, line) in [(1, "get a", "n0> get a"), (2, "b", "n0> get ab")] {
+        session.type_keys(typed);
+        session.wait_for(line);
+        session.assert_hides("hold Shift");
+        session.type_keys(&format!("\x1b[<{button};1;1M\x1b[<{button};1;1m"));
+        session.wait_for("paste text, hold Shift");
+        session.assert_shows(line);
+    }
+    session.terminate();
+}
+
+#[test]
+fn alt_works_if_esc_and_the_key_are_read_separately() {
+    // crossterm reads these as one Esc, just as it does an escape character that was written alone.
+    const ALT: &str = "\x1b\x1b";
+
+    let mut session = Terminal::start_small_demo();
+    session.type_keys(&format!("put a one two{ALT}\x7f{ALT}bn{ALT}5"));
+    session.wait_for("╭ F5 Log");
+    session.assert_shows("n0> put a none  ");
+    session.terminate();
+}
+
+#[test]
+fn enter_restores_a_wiped_terminal_without_erasing_it() {
+    let mut session = Terminal::start_small_demo();
+    session.wait_for("Routing table · 11");
+    let start = session.bytes().len();
+    lock(&session.output).terminal.process(b"\x1b[2J");
+    session.type_keys(key::ENTER);
+    session.wait_for("F3 Routing table · 11");
+    session.wait_for(" kadscope  n0");
+
+    let written = String::from_utf8_lossy(&session.bytes()[start..]).into_owned();
+    for erase in ["\x1b[2J", "\x1b[J", "\x1b[2K", "\x1b[K"] {
+        assert!(!written.contains(erase), "{erase:?}");
+    }
+    session.quit();
 }

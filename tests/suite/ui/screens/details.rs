@@ -311,7 +311,7 @@ fn wheel_scrolls_the_command_pane() {
     let mut world = with_replaced_values(5);
     assert_hides(&screen(&world), "under key0");
     for _ in 0..4 {
-        world.perform(Action::Scroll(ClickTarget::Notices, -3));
+        world.perform(Action::Scroll(ClickTarget::CutNotice, -3));
     }
     assert_shows(&screen(&world), "under key0");
 }

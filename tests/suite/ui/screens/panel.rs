@@ -158,3 +158,8 @@ fn result_below_a_full_screen_pane_can_take_two_lines() {
 fn tree_that_does_not_fit_asks_for_room_instead_of_a_crawl() {
     assert_shows(&panes::lan(1..=2).with_pane(Pane::Nodes).screen(110, 12), "The tree needs a larger window.");
 }
+
+#[test]
+fn click_on_a_cut_result_opens_the_log() {
+    assert_eq!(click(&with_result(OutcomeCode::Ok, 100), "word").ui.top_page(), Some(&Page::Notices));
+}
