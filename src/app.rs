@@ -20,7 +20,9 @@ use tokio::{select, sync::watch, time::timeout};
 use crate::{
     history::History,
     lifecycle::{self, Error, ExitReason},
-    metrics, script, stderr,
+    metrics,
+    ready::Readiness,
+    script, stderr,
     terminal::{self, MouseCapture, Tty},
     ui::{ScreenMode, Script, Source, Ui, UiOptions},
     view::{self, Charset, Colors, Theme, Themes, scene::Scene},
@@ -114,6 +116,12 @@ pub async fn start(mut config: Config) -> Result<Ending, Error> {
     let script = config.script.map(|script| script.load(&config.session)).transpose()?;
 
     let saves_records = matches!(&config.session, session::Config::Node(node) if node.data.is_some());
+    let warning = match &config.session {
+        session::Config::Demo(demo) => demo.latency_warning(),
+        session::Config::Node(_) => None,
+    };
+    // A script that is played gives up on a query that does not start at once.
+    let readiness = if script.is_none() { Readiness::for_explorer(&mut config.session) } else { None };
 
     // The recording starts first, so that its errors are printed before the screen opens.
     let (session, ()) = lifecycle::start_session(config.session, config.record.as_ref(), |_| Ok(()))?;
@@ -124,8 +132,10 @@ pub async fn start(mut config: Config) -> Result<Ending, Error> {
     let Session { task, observed, demo, commands } = session;
     let hub = commands.hub.clone();
     let state = observed.current();
-    let feed = Feed { observed, demo, backend: Backend::Live(commands), playback: None, saves_records };
+    let hold = readiness.map(|readiness| readiness.hold_queries(&commands, state.clone()));
+    let feed = Feed { observed, demo, backend: Backend::Live(commands), playback: None, saves_records, warning };
     let loop_result = run_in_terminal(&mut config.settings, script, feed, shutdown).await;
+    drop(hold);
     // The reader of a pipe leaves when the pipe is closed.
     let record = hub.recording_options().filter(|options| options.path.is_file());
     let session_result = lifecycle::finish_session(task, &hub).await;
@@ -163,8 +173,14 @@ pub async fn replay(mut settings: Settings, source: EventSource) -> Result<ExitR
     };
 
     let remote = controls.remote().cloned();
-    let feed =
-        Feed { observed, demo, backend: Backend::Replay(controls), playback: Some(playback), saves_records: false };
+    let feed = Feed {
+        observed,
+        demo,
+        backend: Backend::Replay(controls),
+        playback: Some(playback),
+        saves_records: false,
+        warning: None,
+    };
     let loop_result = run_in_terminal(&mut settings, None, feed, shutdown).await;
     if let Some(warning) = remote.and_then(|remote| remote.close()) {
         stderr::print_message(&warning);
@@ -184,15 +200,16 @@ struct Feed {
     backend: Backend,
     playback: Option<watch::Receiver<PlaybackState>>,
     saves_records: bool,
+    warning: Option<String>,
 }
 
 /// Takes over the terminal, shows a session until it ends, and restores the terminal.
 ///
-/// Printing is safe once this returns. The node or the player is stopping by then, because its backend was dropped.
+/// Printing is safe once this returns. The backend has been dropped by then.
 async fn run_in_terminal(
     settings: &mut Settings,
     script: Option<Script>,
-    Feed { observed, demo, backend, playback: replay, saves_records }: Feed,
+    Feed { observed, demo, backend, playback: replay, saves_records, warning }: Feed,
     shutdown: impl Future<Output = Result<ExitReason, Error>>,
 ) -> Result<ExitReason, Error> {
     let history = History::load();
@@ -202,6 +219,7 @@ async fn run_in_terminal(
         script,
         history: history.lines().to_vec(),
         saves_records,
+        warning,
     });
 
     let has_mouse = settings.mouse.unwrap_or_else(terminal::has_usable_mouse);

@@ -35,7 +35,7 @@
 //! | [`certificate`] | | loads the certificates for secure WebSocket |
 //! | [`metrics`] | | exports a node's statistics to Prometheus |
 //! | [`check`] | stderr | checks recorded lookups against the Kademlia rules |
-//! | [`ready`] | stderr | makes a script wait for its peers |
+//! | [`ready`] | stderr | makes a script or an early query wait for its peers |
 //! | [`lifecycle`] | terminal stderr identity script metrics check | session startup and shutdown, errors and exit statuses |
 //! | [`app`] | ui keymap view terminal stderr history log safeguard script metrics ready lifecycle | the interactive event loop: wait, update, draw |
 //! | [`headless`] | lessons report terminal stderr safeguard script metrics ready lifecycle | runs commands without the interface, here or on another process's node, and prints results as text or JSON Lines |

@@ -1,4 +1,4 @@
-//! Decides whether a script can start, or should keep waiting for its peers.
+//! Decides whether a script or a typed query can start, or should keep waiting for its peers.
 
 use std::{future, mem, ops::ControlFlow, sync::Arc, time::Duration};
 
@@ -7,13 +7,14 @@ use kadscope_engine::{
     dht::{LISTEN_TIMEOUT, Via},
     format::{escape, format_exact_duration},
     node::{self, Contact, JoinProgress, JoinSink},
-    session::{Config, Hub, ObservedState, StateReceiver},
+    session::{CommandSender, CommandTarget, Config, Hub, ObservedState, StateReceiver},
     state::{DemoNetwork, Peer, PeerStatus, State},
 };
 use tokio::{
     join, select,
     sync::watch,
-    time::{Instant, sleep, timeout_at},
+    task::JoinHandle,
+    time::{Instant, sleep, timeout, timeout_at},
 };
 
 /// How long to wait for the selected demo node to report its address, and then its routing table.
@@ -44,6 +45,21 @@ pub(crate) struct Readiness {
     has_saved_peers: bool,
 }
 
+/// Holds back typed queries until the node has met its peers, or until this is dropped.
+pub(crate) struct QueryHold {
+    hub: Hub,
+    task: JoinHandle<()>,
+    /// Keeps the node running, so that it still gets a `put` that was followed by `quit`.
+    _inbox: CommandTarget,
+}
+
+impl Drop for QueryHold {
+    fn drop(&mut self) {
+        self.task.abort();
+        self.hub.release_queries();
+    }
+}
+
 impl Readiness {
     pub(crate) fn new(config: &mut Config, limit: ReadyLimit) -> Self {
         let Config::Node(node) = config else {
@@ -55,6 +71,39 @@ impl Readiness {
             expects_late_peer: limit.is_explicit || node.mdns,
             has_saved_peers: node.has_saved_peers(),
         }
+    }
+
+    /// Returns what a query waits for if it is typed during the start, unless no peer is expected.
+    pub(crate) fn for_explorer(config: &mut Config) -> Option<Self> {
+        let duration = if config.has_initial_peers() {
+            NAMED_PEER_TIMEOUT
+        } else if config.has_only_mdns() {
+            LAN_TIMEOUT
+        } else {
+            return None;
+        };
+        Some(Self::new(config, ReadyLimit { duration, is_explicit: false }))
+    }
+
+    pub(crate) fn hold_queries(self, commands: &CommandSender, state: StateReceiver) -> QueryHold {
+        let hub = commands.hub.clone();
+        hub.hold_queries();
+        let task = tokio::spawn(async move {
+            let _ = timeout(self.limit.duration, self.wait_silently(state, &hub)).await;
+            hub.release_queries();
+        });
+        QueryHold { hub: commands.hub.clone(), task, _inbox: commands.target().clone() }
+    }
+
+    /// Waits for the same peers as [`Self::wait`], without printing over the screen.
+    async fn wait_silently(&self, mut state: StateReceiver, hub: &Hub) {
+        let Some(mut join_rx) = self.join_rx.clone() else { return };
+        select! {
+            () = self.exhausted(state.clone(), join_rx.clone()) => return,
+            _ = state.wait_for(|state| has_found_peer(state)) => {}
+        }
+        let _ = timeout(LAN_TIMEOUT, meet_lan(&mut state, hub)).await;
+        let _ = join_rx.wait_for(|progress| self.is_named_peer_decided(*progress)).await;
     }
 
     /// Waits for a first peer until the limit, whatever becomes of the dials.
@@ -105,13 +154,17 @@ impl Readiness {
 
     /// Returns whether the time ran out.
     async fn meet_named_peer(&self, mut join_rx: watch::Receiver<JoinProgress>, deadline: Instant) -> bool {
-        let is_decided = |progress: &JoinProgress| match progress.named {
+        let is_decided = |progress: &JoinProgress| self.is_named_peer_decided(*progress);
+        let deadline = if self.limit.is_explicit { deadline } else { Instant::now() + NAMED_PEER_TIMEOUT };
+        !wait_for(&mut join_rx, is_decided, Some(deadline), |_| "waiting for a --peer".to_owned()).await
+    }
+
+    fn is_named_peer_decided(&self, progress: JoinProgress) -> bool {
+        match progress.named {
             None | Some(Contact::Met | Contact::Unusable) => true,
             Some(Contact::Failed) => !self.limit.is_explicit,
             Some(Contact::Pending) => false,
-        };
-        let deadline = if self.limit.is_explicit { deadline } else { Instant::now() + NAMED_PEER_TIMEOUT };
-        !wait_for(&mut join_rx, is_decided, Some(deadline), |_| "waiting for a --peer".to_owned()).await
+        }
     }
 
     /// Completes when waiting for a first peer has become pointless.

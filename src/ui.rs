@@ -49,6 +49,7 @@ use lists::{movement::Movement, sort::SortChange};
 use navigation::Navigation;
 use player::{deviation::Deviations, stepping::Stepping};
 use status::{Confirmation, Status};
+use status_message::StatusMessage;
 
 /// How many rows Page Up and Page Down move. In a large window every pane shows more rows, so none is skipped.
 const ROWS_PER_PAGE: i32 = 10;
@@ -96,6 +97,8 @@ pub struct UiOptions {
     pub history: Vec<String>,
     /// Whether the node's records outlive this process, because it has a data directory.
     pub saves_records: bool,
+    /// A warning about the options, which is shown until the first key press.
+    pub warning: Option<String>,
 }
 
 /// The state of the user interface.
@@ -118,7 +121,7 @@ pub struct Ui {
 
 impl Ui {
     pub fn new(options: UiOptions) -> Self {
-        let UiOptions { source, mode, script, history, saves_records } = options;
+        let UiOptions { source, mode, script, history, saves_records, warning } = options;
 
         let mut navigation = Navigation::default();
         if script.is_some() {
@@ -137,7 +140,7 @@ impl Ui {
             saves_records,
             ..Self::default()
         };
-        ui.status.message = ui.script.as_ref().and_then(Script::warning);
+        ui.status.message = ui.script.as_ref().and_then(Script::warning).or(warning.map(StatusMessage::error));
         ui
     }
 

@@ -119,6 +119,11 @@ impl Config {
         }
     }
 
+    /// Returns a warning if the latency is so high that requests may time out.
+    pub fn latency_warning(&self) -> Option<String> {
+        (self.latency > commands::MAX_SAFE_LATENCY).then(|| commands::format_latency(self.latency))
+    }
+
     /// Returns whether nodes join one after another, instead of starting with full routing tables.
     fn forms_by_bootstrap(&self) -> bool {
         self.join || !self.node.policy.starts_settled

@@ -29,6 +29,7 @@ mod private_network;
 mod router;
 mod scripts;
 mod shared_address;
+mod typed_ahead;
 mod vpn;
 
 use laptop::Laptop;

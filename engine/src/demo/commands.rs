@@ -26,7 +26,7 @@ fn with_prefix(command: &str) -> impl Fn(String) -> String + '_ {
 }
 
 /// Connecting and a request take several round trips, and a peer has 10 seconds for them.
-const MAX_SAFE_LATENCY: Duration = Duration::from_secs(1);
+pub(super) const MAX_SAFE_LATENCY: Duration = Duration::from_secs(1);
 
 impl Network {
     pub(super) async fn on_order(&mut self, order: DemoOrder) {
@@ -426,15 +426,7 @@ impl Network {
     pub(super) fn set_latency(&mut self, one_way: Duration) -> String {
         self.plan.paths.set_latency(one_way);
         self.demo.send_modify(|demo| demo.conditions.latency = one_way);
-        if one_way.is_zero() {
-            return "latency is 0; messages between nodes are not delayed".to_owned();
-        }
-        let warning = if one_way > MAX_SAFE_LATENCY {
-            ". Requests may time out; to slow a lookup down, use `pause` instead"
-        } else {
-            ""
-        };
-        format!("latency is {} between nodes (one-way){warning}", format_exact_duration(one_way))
+        format_latency(one_way)
     }
 
     fn set_loss(&mut self, percent: u8) -> String {
@@ -484,4 +476,17 @@ impl Network {
         self.change_faults(|faults| faults.partitions.clear());
         Ok("the partition has ended; delayed messages are now being delivered".to_owned())
     }
+}
+
+/// Describes a latency, and warns if it is too high.
+pub(super) fn format_latency(one_way: Duration) -> String {
+    if one_way.is_zero() {
+        return "latency is 0; messages between nodes are not delayed".to_owned();
+    }
+    let warning = if one_way > MAX_SAFE_LATENCY {
+        ". Requests may time out; to slow a lookup down, use `pause` instead"
+    } else {
+        ""
+    };
+    format!("latency is {} between nodes (one-way){warning}", format_exact_duration(one_way))
 }

@@ -351,9 +351,21 @@ impl Hub {
         self.subscribers().tracker.queue.submit(command_id, line, command, scheduling, dispatch)
     }
 
-    /// Returns the last command that waits for an earlier one, and a notice that says so.
+    /// Makes typed queries, and the commands after them, wait for [`Self::release_queries`].
+    pub fn hold_queries(&self) {
+        self.subscribers().tracker.queue.hold();
+    }
+
+    pub fn release_queries(&self) {
+        self.subscribers().tracker.queue.release();
+    }
+
+    /// Returns the last command that has yet to start, and a notice that says so.
     pub fn waiting_notice(&self) -> Option<(CommandId, String)> {
         let subscribers = self.subscribers();
+        if let Some((command_id, line)) = subscribers.tracker.queue.last_held() {
+            return Some((command_id, format!("`{line}` will run in a moment; looking for peers")));
+        }
         let (command_id, line, earlier_line) = subscribers.tracker.queue.last_waiting()?;
         Some((command_id, format!("`{line}` will run after `{earlier_line}` finishes")))
     }

@@ -4,6 +4,8 @@
 //! overtakes a waiting command nor is overtaken, so that each command runs on the node that it was typed for. Only
 //! `heal`, `latency` and `loss` pass a `be` that waits alone, because they may be what its query needs to finish. All
 //! other commands run concurrently.
+//!
+//! While a node looks for its first peers, the queue can also hold back a query, and with it all later commands.
 
 use std::collections::{HashSet, VecDeque};
 
@@ -54,6 +56,8 @@ pub(super) struct KeyQueue {
     is_paused: bool,
     /// The commands that had to wait, and then found the inbox full.
     refused: VecDeque<(CommandId, String)>,
+    /// The commands from the first query on, for as long as queries are held.
+    held: Option<Vec<(QueuedCommand, Dispatch)>>,
 }
 
 impl KeyQueue {
@@ -73,7 +77,7 @@ impl KeyQueue {
             Command::Node(NodeCommand::Resume) => Some(false),
             _ => None,
         };
-        let mut queued = QueuedCommand {
+        let queued = QueuedCommand {
             id,
             line: line.to_owned(),
             key: self.command_key(command),
@@ -85,16 +89,42 @@ impl KeyQueue {
             pauses,
             dispatch: None,
         };
+        if let Some(held) = self.held.as_mut().filter(|held| command.starts_query() || !held.is_empty()) {
+            held.push((queued, dispatch));
+            return Ok(());
+        }
+        self.enqueue(queued, dispatch)
+    }
+
+    fn enqueue(&mut self, mut queued: QueuedCommand, dispatch: Dispatch) -> Result<(), InboxFull> {
         if self.blocker(&queued, &self.commands).is_some() {
             queued.dispatch = Some(dispatch);
         } else {
             dispatch()?;
-            if let Some(is_paused) = pauses {
+            if let Some(is_paused) = queued.pauses {
                 self.set_paused(is_paused);
             }
         }
         self.commands.push(queued);
         Ok(())
+    }
+
+    pub(super) fn hold(&mut self) {
+        self.held.get_or_insert_default();
+    }
+
+    pub(super) fn release(&mut self) {
+        for (queued, dispatch) in self.held.take().unwrap_or_default() {
+            let refusal = (queued.id, queued.line.clone());
+            if self.enqueue(queued, dispatch).is_err() {
+                self.refused.push_back(refusal);
+            }
+        }
+    }
+
+    pub(super) fn last_held(&self) -> Option<(CommandId, &str)> {
+        let (queued, _) = self.held.as_ref()?.last()?;
+        Some((queued.id, &queued.line))
     }
 
     /// Returns the ID and line of the last command that is waiting, and the line of the command that it waits for.
@@ -263,6 +293,22 @@ mod tests {
             fixture.queue.on_finished(CommandId(finished_id));
             assert_eq!(fixture.dispatched.lock().last().map(String::as_str), Some(released_line));
         }
+    }
+
+    #[test]
+    fn held_query_is_not_overtaken() {
+        let lines = ["quorum 2", "put a b", "quorum 1", "get a"];
+        let mut fixture = Fixture::default();
+        fixture.queue.hold();
+        fixture.submit_all(&lines);
+        fixture.queue.on_finished(CommandId(1));
+        assert_eq!(*fixture.dispatched.lock(), lines[..1]);
+        assert_eq!(fixture.queue.last_held(), Some((CommandId(4), "get a")));
+
+        fixture.queue.release();
+        assert_eq!(*fixture.dispatched.lock(), lines[..3]);
+        fixture.queue.on_finished(CommandId(2));
+        assert_eq!(*fixture.dispatched.lock(), lines);
     }
 
     #[test]

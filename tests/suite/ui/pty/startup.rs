@@ -86,3 +86,10 @@ fn port_in_use_is_reported_at_start() {
         assert_contains(&message, "in use");
     }
 }
+
+#[test]
+fn high_latency_is_warned_of_even_in_the_tour() {
+    let session = Terminal::start(&["demo", "--latency", "3s"]);
+    session.wait_for_wrapped("Requests may time out; to slow a lookup down, use `pause` instead");
+    session.terminate();
+}

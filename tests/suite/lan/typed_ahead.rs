@@ -1,0 +1,42 @@
+//! Commands that were typed before the explorer opened, as while `cargo run` builds it.
+
+use std::time::{Duration, Instant};
+
+use super::{create_lan, start_tui};
+use crate::common::{temp_dir, wait::Deadline};
+
+#[test]
+fn query_waits_for_the_peer_that_mdns_finds() {
+    const WAIT_LIMIT: Duration = Duration::from_secs(1);
+
+    let Some(lan) = create_lan(2) else { return };
+    // Alone, a query runs once the limit has passed.
+    let mut holder = start_tui(&lan, 1, &[]);
+    holder.run("PUT color blue", "put color: kept here only");
+
+    // A busy machine may need longer than the limit to find the peer. Such a run proves nothing.
+    let deadline = Deadline::start();
+    loop {
+        let started = Instant::now();
+        let mut session = start_tui(&lan, 2, &[]);
+        session.run("GET color", "get color: ");
+        if session.shows("get color: blue") {
+            return;
+        }
+        assert!(started.elapsed() >= WAIT_LIMIT, "{}", session.contents());
+        deadline.check(|| session.contents());
+        session.terminate();
+    }
+}
+
+#[test]
+fn put_that_still_waits_at_quit_is_saved() {
+    let Some(lan) = create_lan(1) else { return };
+    let dir = temp_dir();
+    let options = ["--data", &dir.path().to_string_lossy()];
+    let mut first = start_tui(&lan, 1, &options);
+    first.type_keys("put color blue\nquit\n");
+    assert!(first.wait_for_end().0.success());
+
+    start_tui(&lan, 1, &options).run("get color", "get color: blue");
+}
