@@ -84,9 +84,9 @@ fn all_nodes_know_k_peers(demo: &DemoNetwork) -> bool {
 async fn first_lookup_of_tour_takes_several_rounds() {
     for seed in 1..=5 {
         let mut network = NodeHarness::start_demo_with_config(demo::Config { seed, ..demo_config(60) }).await;
-        let tour = Script::tour(&network.state.position);
+        let record = Script::tour(&network.state.position).upcoming_record().expect("the tour stores a value");
 
-        network.run_ok(&tour.current_cue().expect("the tour should begin with a command").line).await;
+        network.run_ok(&format!("put {} hello", record.key)).await;
 
         let lookup = network.state.queries.iter().find_map(Query::lookup).expect("the command should start a lookup");
         assert!(lookup.rounds() >= 2, "only {} rounds with seed {seed}", lookup.rounds());

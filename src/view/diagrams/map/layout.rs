@@ -69,6 +69,7 @@ fn legend(figure: &Figure, grid: &Grid) -> Legend {
     let plain = marks.pop_if(|mark| *mark == Mark::Plain && mass.is_some());
     let mut legend = mark::legend(&marks, theme);
     if let Some((glyph, style, meaning)) = mass {
+        let style = plain.map_or(style, |plain| plain.style(theme));
         let glyphs = plain.map_or_else(|| glyph.to_owned(), |plain| format!("{glyph} {}", plain.glyph()));
         legend.push_either(glyphs, style, [meaning, "nodes"]);
     }
