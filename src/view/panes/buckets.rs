@@ -163,9 +163,10 @@ fn draw_details(canvas: &mut Canvas, area: Rect, scene: &Scene) -> Legend {
     legend
 }
 
-/// Returns the bucket that covers the key of the query being shown. A lookup starts with the peers in it.
+/// Returns the bucket that covers the key of the query being shown. A lookup starts with the peers in it, so it
+/// would give a guess away.
 fn key_bucket(scene: &Scene) -> Option<u16> {
-    if scene.is_alone() {
+    if scene.is_alone() || scene.hides.next_step {
         return None;
     }
     let lookup = scene.ui.followed_query(scene.state).and_then(Query::lookup)?;

@@ -1,6 +1,6 @@
 //! The lessons of `kadscope learn`, played to their ends.
 
-use std::{fs, path::Path};
+use std::{cmp::Reverse, fs, path::Path};
 
 use super::{
     headless_command,
@@ -212,6 +212,14 @@ fn guess(session: &mut Terminal, state: &ScriptState, viewer: Viewer) -> Feedbac
         Viewer::AlwaysWrong => mark_peers(session, closest_first.into_iter().rev()),
         Viewer::OnlyPressesEnter => Feedback::Skipped,
     };
+    close_guess(session, state);
+    if viewer == Viewer::OnlyPressesEnter {
+        session.wait_for_wrapped(GUESS_RESULT);
+    }
+    feedback
+}
+
+fn close_guess(session: &mut Terminal, state: &ScriptState) {
     session.type_keys(key::ESC);
     session.wait_for_screen("the guessed step", |screen| {
         let current = ScriptState::from_screen(screen);
@@ -219,15 +227,16 @@ fn guess(session: &mut Terminal, state: &ScriptState, viewer: Viewer) -> Feedbac
             && current.caption() != state.caption()
             && !guess_page(screen).is_some_and(|page| page.contains(GUESS_RESULT))
     });
-    if viewer == Viewer::OnlyPressesEnter {
-        session.wait_for_wrapped(GUESS_RESULT);
-    }
-    feedback
 }
 
 /// Works out the XOR distances from the hashes on the page of a guess. Returns the places of the candidates, counted
 /// from the top, with the closest first.
 pub(super) fn rank_candidates(screen: &str) -> Option<Vec<usize>> {
+    rank_by(screen, |hash, key| hash ^ key)
+}
+
+/// Like [`rank_candidates`], with any measure of distance. Among equals, the lower row comes first.
+fn rank_by(screen: &str, distance: fn(u64, u64) -> u64) -> Option<Vec<usize>> {
     let read_bits = |line: &str| {
         let hash = line.trim_start_matches(['│', ' ']).chars().take_while(|c| matches!(c, '0' | '1' | ' '));
         u64::from_str_radix(&hash.filter(|c| *c != ' ').collect::<String>(), 2).ok()
@@ -237,8 +246,8 @@ pub(super) fn rank_candidates(screen: &str) -> Option<Vec<usize>> {
     let mut hashes: Vec<u64> = table.lines().skip(1).map(read_bits).collect::<Option<_>>()?;
     let key = hashes.pop()?;
 
-    let mut distances: Vec<(u64, usize)> = hashes.into_iter().map(|hash| hash ^ key).zip(0..).collect();
-    distances.sort_unstable();
+    let mut distances: Vec<(u64, usize)> = hashes.into_iter().map(|hash| distance(hash, key)).zip(0..).collect();
+    distances.sort_unstable_by_key(|(distance, place)| (*distance, Reverse(*place)));
     Some(distances.into_iter().map(|(_, place)| place).collect())
 }
 
@@ -310,6 +319,38 @@ fn lookup_lesson_names_the_bit_that_decided_a_wrong_guess() {
     assert!(caption.starts_with("The peers of hop 2"), "{caption}");
     session.assert_shows("│ choices");
     session.terminate();
+}
+
+/// Plays a lesson until a guess by this measure of distance is judged wrong.
+fn assert_fails_a_guess(lesson: &str, distance: fn(u64, u64) -> u64) {
+    let mut session = start_lesson(lesson, &[]);
+    let deadline = Deadline::after(SESSION_TIMEOUT);
+    loop {
+        deadline.check(|| session.contents());
+        let state = wait_for_invitation(&session);
+        assert_ne!(state.invitation, Some(Invitation::StartNextLesson), "{lesson} was passed without XOR");
+        if state.invitation != Some(Invitation::Guess) {
+            move_on(&mut session, &state);
+            continue;
+        }
+        let places = session.wait_for_value("the candidates", |screen| rank_by(screen, distance));
+        if mark_peers(&mut session, places) == Feedback::Wrong {
+            return session.terminate();
+        }
+        close_guess(&mut session, &state);
+    }
+}
+
+#[test]
+fn subtracting_fails_a_guess() {
+    assert_fails_a_guess("distance", u64::abs_diff);
+    assert_fails_a_guess("lookup", u64::abs_diff);
+}
+
+#[test]
+fn marking_the_bottom_rows_fails_a_guess() {
+    assert_fails_a_guess("distance", |_, _| 0);
+    assert_fails_a_guess("lookup", |_, _| 0);
 }
 
 #[test]
@@ -403,14 +444,14 @@ mod slow {
     #[test]
     #[ignore = "plays a whole lesson: cargo test -- --ignored slow::"]
     fn lookup_lesson_judges_guesses() {
-        play("lookup", "18", &ALL_VIEWERS);
+        play("lookup", "51", &ALL_VIEWERS);
     }
 
     #[test]
     #[ignore = "plays a whole lesson: cargo test -- --ignored slow::"]
     fn buckets_lesson_turns_one_newcomer_away_and_evicts_dead_peers() {
         let mut session = start_lesson("buckets", &[]);
-        play_until(&mut session, "knows only the 3 peers");
+        play_until(&mut session, "was given three peers");
         play_until(&mut session, "is turned away");
         session.wait_for("n35: n62 responded");
         play_until(&mut session, "so it was evicted");

@@ -356,3 +356,16 @@ fn paused_lesson_shows_the_normal_screen() {
         assert_shows(&paused, text);
     }
 }
+
+#[test]
+fn bucket_of_the_key_is_not_marked_while_a_guess_is_due() {
+    for (next_line, is_marked) in [("guess", false), ("peers", true)] {
+        let mut world = demo_network(NODE_COUNT).with_script(&["closest tea", next_line]);
+        world.apply(69.0, Event::Paused);
+        world.perform(Action::AdvanceScript);
+        world.perform(Action::Tick);
+        world.start_query(90.0, 1, Kind::Closest, "tea");
+        let table = world.after(Action::Tick).draw(120, 40, &Theme::color()).pane_text(Pane::Buckets);
+        assert_eq!(table.contains('◆'), is_marked, "{table}");
+    }
+}
