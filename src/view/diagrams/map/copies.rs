@@ -222,24 +222,25 @@ impl<'a> Copies<'a> {
         };
         let unchecked = self.count_closest(|peer| !self.is_checked(peer));
         if held == 0 && (!self.is_expected() || unchecked > 0) {
-            return Bracket { subject, outcome: None, is_warning: false };
+            return Bracket { subject, outcomes: Vec::new(), is_warning: false };
         }
 
-        let verb = if self.evidence == Evidence::Complete { inflect(held, "has", "have") } else { "had" };
         let share = match held {
             0 => "none".to_owned(),
             2.. if held == total => "all".to_owned(),
             _ => held.to_string(),
         };
-        Bracket {
-            subject,
-            outcome: Some(if self.evidence == Evidence::Sent {
-                format!("sent to {share}")
-            } else {
-                format!("{share} {verb} it")
-            }),
-            is_warning: self.is_expected() && held + unchecked < total,
-        }
+        let is_current = self.evidence == Evidence::Complete;
+        let outcomes = if self.evidence == Evidence::Sent {
+            vec![format!("sent to {share}")]
+        } else if self.target.kind == RecordKind::Provider {
+            let verb = if is_current { inflect(held, "knows", "know") } else { "knew" };
+            vec![format!("{share} {verb} a provider"), format!("{share} {verb} one")]
+        } else {
+            let verb = if is_current { inflect(held, "has", "have") } else { "had" };
+            vec![format!("{share} {verb} it")]
+        };
+        Bracket { subject, outcomes, is_warning: self.is_expected() && held + unchecked < total }
     }
 
     /// Says whether the record is safe. `name` is the quoted key.

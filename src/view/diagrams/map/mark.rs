@@ -162,7 +162,8 @@ impl Mark {
         match self {
             Self::Stopped => "down",
             Self::InTable | Self::InRemoteTable => "known",
-            Self::Holder | Self::ProviderHolder => "have it",
+            Self::Holder => "have it",
+            Self::ProviderHolder => "know one",
             Self::Sybil => "sybils",
             Self::Liar => "liars",
             _ => self.meanings()[1],

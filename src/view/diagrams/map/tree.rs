@@ -77,8 +77,8 @@ pub(super) struct Node {
 #[derive(Clone, Debug)]
 pub(super) struct Bracket {
     pub(super) subject: String,
-    /// How many of them have the record, if any should.
-    pub(super) outcome: Option<String>,
+    /// How many of them have the record, if any should. The longest wording comes first.
+    pub(super) outcomes: Vec<String>,
     pub(super) is_warning: bool,
 }
 

@@ -144,8 +144,8 @@ fn large_network_has_bars_and_keeps_nodes_that_matter() {
     }
     let far_nodes = world.demo.count_running_with_cpl(&world.state.position, 0);
 
-    for (width, height) in [(80, 24), (250, 70)] {
-        assert_shows(&table_map(world.clone()).screen(width, height), "█ • nodes");
+    for (width, height, legend) in [(80, 24, "█ nodes"), (250, 70, "█ • nodes")] {
+        assert_shows(&table_map(world.clone()).screen(width, height), legend);
         assert_shows(&network_map(world.clone()).screen(width, height), "20 closest");
     }
 
@@ -300,6 +300,8 @@ fn closest_keeps_the_kind_of_record_of_its_key() {
     let screen = world.screen(120, 36);
     assert_shows(&screen, "provider record held by 4 nodes");
     assert_shows(&screen, "A provider record of “film” is on all 4");
+    assert_shows(&world.screen(200, 55), "4 closest: all know one");
+    assert_shows(&world.screen(400, 55), "4 closest: all know a provider");
 }
 
 #[test]
