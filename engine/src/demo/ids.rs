@@ -16,7 +16,7 @@ pub struct ChosenIds {
 /// The reason why a list of IDs cannot be used.
 #[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
 pub enum IdsError {
-    #[error("expected IDs with commas between them, such as 0001,0100,0111")]
+    #[error("IDs must be binary, as in 0001,0100,0111, or decimal, as in 1,4,7 with --bits 4")]
     NotNumbers,
     #[error("{0} is not binary; for decimal IDs, add their width, as in --bits 4")]
     NotBinary(String),
@@ -99,8 +99,9 @@ mod tests {
     #[test]
     fn mistakes_say_what_to_do() {
         for (list, width, advice) in [
-            ("", None, "with commas between them"),
-            ("a,b", None, "with commas between them"),
+            ("", None, "as in 0001,0100,0111"),
+            ("a,b", None, "must be binary"),
+            ("0x1,0xA", Some(4), "or decimal"),
             ("1,4,7", None, "as in --bits 4"),
             ("001,0100", None, "001 and 0100 differ in length"),
             ("0,1", None, "2 to 8 bits, not 1"),
