@@ -254,6 +254,8 @@ pub(crate) fn draw_table(canvas: &mut Canvas, area: Rect, scene: &Scene, pane: P
     let max_hash_width = max_hash_width(area);
     // A narrow demo table has no text that could take up the spare columns.
     let max_bucket_width = if is_demo && !is_detailed { usize::MAX } else { BUCKET_WIDTH };
+    // The buckets would then take the column that sets the pings apart too.
+    let min_ping_width = if max_bucket_width > BUCKET_WIDTH { 7 } else { 6 };
     let chart_width = PING_CHART_WIDTH + " max 999 ms".len();
     let agent_width = widest(scene, &peers, agent);
 
@@ -305,7 +307,7 @@ pub(crate) fn draw_table(canvas: &mut Canvas, area: Rect, scene: &Scene, pane: P
         .with(
             Column::number("ping")
                 .sorts(sort, PeerColumn::Ping)
-                .width(6)
+                .width(min_ping_width)
                 .up_to(7)
                 .pinned_if(sort.column == PeerColumn::Ping),
             |row, _| row.peer.and_then(Peer::current_rtt).map(|rtt| quiet(text::format_short_duration(rtt))),
