@@ -222,7 +222,7 @@ impl<'a> Copies<'a> {
         };
         let unchecked = self.count_closest(|peer| !self.is_checked(peer));
         if held == 0 && (!self.is_expected() || unchecked > 0) {
-            return Bracket { subject, outcomes: Vec::new(), is_warning: false };
+            return Bracket { subject, labels: Vec::new(), is_warning: false };
         }
 
         let share = match held {
@@ -231,16 +231,16 @@ impl<'a> Copies<'a> {
             _ => held.to_string(),
         };
         let is_current = self.evidence == Evidence::Complete;
-        let outcomes = if self.evidence == Evidence::Sent {
-            vec![format!("sent to {share}")]
+        let labels = if self.evidence == Evidence::Sent {
+            vec![format!("{subject}: sent to {share}")]
         } else if self.target.kind == RecordKind::Provider {
             let verb = if is_current { inflect(held, "knows", "know") } else { "knew" };
-            vec![format!("{share} {verb} a provider"), format!("{share} {verb} one")]
+            vec![format!("{subject}: {share} {verb} a provider"), format!("{held} of {total} {verb} a provider")]
         } else {
             let verb = if is_current { inflect(held, "has", "have") } else { "had" };
-            vec![format!("{share} {verb} it")]
+            vec![format!("{subject}: {share} {verb} it")]
         };
-        Bracket { subject, outcomes, is_warning: self.is_expected() && held + unchecked < total }
+        Bracket { subject, labels, is_warning: self.is_expected() && held + unchecked < total }
     }
 
     /// Says whether the record is safe. `name` is the quoted key.

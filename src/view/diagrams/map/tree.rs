@@ -77,8 +77,8 @@ pub(super) struct Node {
 #[derive(Clone, Debug)]
 pub(super) struct Bracket {
     pub(super) subject: String,
-    /// How many of them have the record, if any should. The longest wording comes first.
-    pub(super) outcomes: Vec<String>,
+    /// Labels that say how many of them have the record, if any should. The longest comes first.
+    pub(super) labels: Vec<String>,
     pub(super) is_warning: bool,
 }
 

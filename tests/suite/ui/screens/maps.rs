@@ -300,8 +300,20 @@ fn closest_keeps_the_kind_of_record_of_its_key() {
     let screen = world.screen(120, 36);
     assert_shows(&screen, "provider record held by 4 nodes");
     assert_shows(&screen, "A provider record of “film” is on all 4");
-    assert_shows(&world.screen(200, 55), "4 closest: all know one");
-    assert_shows(&world.screen(400, 55), "4 closest: all know a provider");
+    assert_shows(&world.screen(200, 55), "4 of 4 know a provider");
+}
+
+#[test]
+fn wide_bracket_says_that_the_closest_know_a_provider() {
+    let mut world = network_map(panes::demo_network_with_k(200, 20));
+    let key = Key::new("film");
+    for index in world.demo.closest(&key.position(), 20, None) {
+        world.demo.set_holder(index, RecordKind::Provider, &key, true);
+    }
+    world.start_query(70.0, 1, Kind::Provide, "film");
+    world.finish_query(70.0, 1, 20, 0);
+
+    assert_shows(&world.screen(200, 55), "20 closest: all know a provider");
 }
 
 #[test]

@@ -38,10 +38,9 @@ pub(super) fn plan_bracket(grid: &Grid) -> Option<PlannedBracket> {
     let cells = grid.spans[first].start..grid.spans[last].end;
     let style = if bracket.is_warning { theme.active } else { theme.mark };
 
-    let with_outcome = bracket.outcomes.iter().map(|outcome| format!("{}: {outcome}", bracket.subject));
-    let mut wordings = with_outcome.chain([bracket.subject.clone()]);
+    let mut wordings = bracket.labels.iter().chain([&bracket.subject]);
     if let Some(label) = wordings.find(|label| text::width(label) + BRACKET_MARGIN <= cells.len()) {
-        return Some(PlannedBracket { x: cells.start, line: Line::styled(format_bracket(&label, cells.len()), style) });
+        return Some(PlannedBracket { x: cells.start, line: Line::styled(format_bracket(label, cells.len()), style) });
     }
 
     // The label must keep its qualifier, so it moves to the side that has more room.

@@ -85,8 +85,8 @@ fn add_nodes(tree: &mut Tree, distances: &[Distance], rng: &mut Rng) {
     if tree.is_around_key() {
         tree.closest = distances.iter().skip(rng.usize(..3) * 2).take(rng.usize(1..=20)).copied().collect();
         tree.route = Some(tree.nodes.keys().rev().step_by(9).take(rng.usize(..8)).copied().collect());
-        let outcomes = vec!["all have it".to_owned()];
-        tree.bracket = Some(Bracket { subject: "20 closest running".to_owned(), outcomes, is_warning: false });
+        let labels = vec!["20 closest running: all have it".to_owned()];
+        tree.bracket = Some(Bracket { subject: "20 closest running".to_owned(), labels, is_warning: false });
     }
 }
 
