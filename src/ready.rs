@@ -56,7 +56,7 @@ pub(crate) struct QueryHold {
 impl Drop for QueryHold {
     fn drop(&mut self) {
         self.task.abort();
-        self.hub.release_queries();
+        self.hub.flush_held_commands();
     }
 }
 

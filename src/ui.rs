@@ -54,7 +54,7 @@ use status_message::StatusMessage;
 /// How many rows Page Up and Page Down move. In a large window every pane shows more rows, so none is skipped.
 const ROWS_PER_PAGE: i32 = 10;
 
-const MOUSE_HINT: &str = "to select or paste text, hold Shift (on a Mac, fn or Option), or type `mouse off`";
+const MOUSE_HINT: &str = "to select or paste text, hold Shift (Mac: fn or Option) or type `mouse off`";
 
 /// A part of the UI that Esc closes.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -202,6 +202,7 @@ impl Ui {
             AppAction::SetSource(source) => self.set_source(source),
             AppAction::SetRecording { is_recording } => self.status.is_recording = is_recording,
             AppAction::SetWaitingNotice(notice) => self.status.waiting_notice = notice,
+            AppAction::ReportHold { has_write } => self.status.has_held_write = has_write,
             AppAction::ReportCommand(command, command_id) => {
                 if let Command::Node(NodeCommand::Ask { target, query: DirectQuery::Table }) = &*command
                     && target.peer().is_none()

@@ -223,6 +223,7 @@ impl<S: Screen> App<'_, S> {
         }
 
         self.apply(AppAction::SetWaitingNotice(self.backend.waiting_notice()));
+        self.apply(AppAction::ReportHold { has_write: self.backend.holds_write() });
         if self.ui.status_message().is_none()
             && let Some(warning) = self.history.take_warning().or_else(log::take_warning)
         {

@@ -107,6 +107,8 @@ pub enum AppAction {
     SetRecording { is_recording: bool },
     /// Report which command waits for an earlier one, if any.
     SetWaitingNotice(Option<String>),
+    /// Report whether a write is waiting for the first peers.
+    ReportHold { has_write: bool },
     /// Report the ID of a command that has just been submitted.
     ReportCommand(Box<Command>, CommandId),
     /// Play a script from its start.

@@ -27,6 +27,7 @@ pub(super) struct Status {
     pub(super) is_recording: bool,
     /// Says which command waits for an earlier one.
     pub(super) waiting_notice: Option<String>,
+    pub(super) has_held_write: bool,
 }
 
 impl Ui {
@@ -81,6 +82,9 @@ impl Ui {
         let mut writes = state.queries.running().filter(|query| query.is_from_command() && query.kind.stores());
         if let Some(query) = writes.next() {
             return Some(format!("abandon the running {}", format_kind(query.kind)));
+        }
+        if self.status.has_held_write && !self.saves_records {
+            return Some("abandon the write that is waiting for peers".to_owned());
         }
         let unsent = state.unsent_records.len();
         (unsent > 0 && !self.saves_records)

@@ -360,6 +360,16 @@ impl Hub {
         self.subscribers().tracker.queue.release();
     }
 
+    /// Sends all held commands at once to a node that is about to stop.
+    pub fn flush_held_commands(&self) {
+        self.subscribers().tracker.queue.flush_held();
+    }
+
+    /// Returns whether a `put` or a `provide` is held.
+    pub fn holds_write(&self) -> bool {
+        self.subscribers().tracker.queue.holds_write()
+    }
+
     /// Returns the last command that has yet to start, and a notice that says so.
     pub fn waiting_notice(&self) -> Option<(CommandId, String)> {
         let subscribers = self.subscribers();

@@ -3,7 +3,7 @@
 use std::time::{Duration, Instant};
 
 use super::{create_lan, start_tui};
-use crate::common::{temp_dir, wait::Deadline};
+use crate::common::{temp_dir, terminal::key, wait::Deadline};
 
 #[test]
 fn query_waits_for_the_peer_that_mdns_finds() {
@@ -35,8 +35,18 @@ fn put_that_still_waits_at_quit_is_saved() {
     let dir = temp_dir();
     let options = ["--data", &dir.path().to_string_lossy()];
     let mut first = start_tui(&lan, 1, &options);
-    first.type_keys("put color blue\nquit\n");
+    first.type_keys("put color red\nput color blue\nquit\n");
     assert!(first.wait_for_end().0.success());
 
     start_tui(&lan, 1, &options).run("get color", "get color: blue");
+}
+
+#[test]
+fn ctrl_c_asks_before_it_abandons_a_waiting_put() {
+    let Some(lan) = create_lan(1) else { return };
+    let mut session = start_tui(&lan, 1, &[]);
+    session.type_line("put color blue");
+    session.wait_for_screen("the put", |screen| screen.contains("looking for peers") || screen.contains("kept here"));
+    session.type_keys(key::CTRL_C);
+    session.wait_for("press again to quit");
 }

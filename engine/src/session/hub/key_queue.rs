@@ -6,6 +6,7 @@
 //! other commands run concurrently.
 //!
 //! While a node looks for its first peers, the queue can also hold back a query, and with it all later commands.
+//! `dial` and `add` pass held queries, because they bring the peer that those wait for.
 
 use std::collections::{HashSet, VecDeque};
 
@@ -42,6 +43,8 @@ struct QueuedCommand {
     key: Option<Key>,
     switches_node: bool,
     changes_links: bool,
+    starts_query: bool,
+    is_write: bool,
     /// Whether queries are paused after this command, if it is `pause` or `resume`.
     pauses: Option<bool>,
     /// `None` once the command has been dispatched.
@@ -86,10 +89,16 @@ impl KeyQueue {
                 command,
                 Command::Demo(DemoCommand::Heal | DemoCommand::Latency { .. } | DemoCommand::Loss { .. })
             ),
+            starts_query: command.starts_query(),
+            is_write: matches!(command, Command::Node(NodeCommand::Put { .. } | NodeCommand::Provide { .. })),
             pauses,
             dispatch: None,
         };
-        if let Some(held) = self.held.as_mut().filter(|held| command.starts_query() || !held.is_empty()) {
+        let finds_peer = matches!(command, Command::Node(NodeCommand::Dial(_) | NodeCommand::Add { .. }));
+        let may_pass = |earlier: &QueuedCommand| finds_peer && earlier.starts_query;
+        if let Some(held) = &mut self.held
+            && (queued.starts_query || !held.iter().all(|(earlier, _)| may_pass(earlier)))
+        {
             held.push((queued, dispatch));
             return Ok(());
         }
@@ -120,6 +129,19 @@ impl KeyQueue {
                 self.refused.push_back(refusal);
             }
         }
+    }
+
+    /// Dispatches the held commands without waiting for each other, because the node is about to stop.
+    pub(super) fn flush_held(&mut self) {
+        for (queued, dispatch) in self.held.take().unwrap_or_default() {
+            if dispatch().is_err() {
+                self.refused.push_back((queued.id, queued.line));
+            }
+        }
+    }
+
+    pub(super) fn holds_write(&self) -> bool {
+        self.held.iter().flatten().any(|(queued, _)| queued.is_write)
     }
 
     pub(super) fn last_held(&self) -> Option<(CommandId, &str)> {
@@ -160,7 +182,7 @@ impl KeyQueue {
         let mut busy_keys = HashSet::new();
         let mut is_any_waiting = false;
         let mut is_behind_be = false;
-        for QueuedCommand { id, line, key, switches_node, changes_links, pauses, dispatch } in &mut self.commands {
+        for QueuedCommand { id, line, key, switches_node, changes_links, pauses, dispatch, .. } in &mut self.commands {
             if is_behind_be && !*changes_links {
                 return;
             }
@@ -308,6 +330,26 @@ mod tests {
         fixture.queue.release();
         assert_eq!(*fixture.dispatched.lock(), lines[..3]);
         fixture.queue.on_finished(CommandId(2));
+        assert_eq!(*fixture.dispatched.lock(), lines);
+    }
+
+    #[test]
+    fn dial_passes_a_held_write() {
+        let lines = ["put a b", "dial /ip4/127.0.0.1/tcp/4001"];
+        let mut fixture = Fixture::default();
+        fixture.queue.hold();
+        fixture.submit_all(&lines);
+        assert_eq!(*fixture.dispatched.lock(), lines[1..]);
+        assert!(fixture.queue.holds_write());
+    }
+
+    #[test]
+    fn dial_stays_behind_a_held_change_of_mode() {
+        let lines = ["get a", "mode client", "dial /ip4/127.0.0.1/tcp/4001"];
+        let mut fixture = Fixture::default();
+        fixture.queue.hold();
+        fixture.submit_all(&lines);
+        fixture.queue.release();
         assert_eq!(*fixture.dispatched.lock(), lines);
     }
 
