@@ -24,12 +24,15 @@
 //! |---|---|---|
 //! | under 20 columns or 5 rows | any | `TooSmall`: a request to enlarge the window |
 //! | any | `--present`, at the prompt or in a guess | `Presentation`: a caption and one diagram |
-//! | *large*: at least 80×20 | a caption is about one pane, and the window is under 110 columns or 30 rows | `Picture`: that pane alone |
+//! | *large*: at least 80×20 | a caption is about one pane, and the window is under 110 columns or under 30 rows | `Picture`: that pane alone |
 //! | large | any other | `Stacked`; a page or a zoomed pane covers the body |
 //! | *wide and low*: at least 110×12, without `--present` | F6 to F8, a zoomed pane, or a page that no caption is about | `FullWidth`: that pane or page alone |
-//! | wide and low | a caption, unless the user is in a list | `CaptionColumn`: the caption left, its picture right |
+//! | wide and low | a caption, unless the user is browsing the peers or the buckets | `CaptionColumn`: the caption left, its picture right |
 //! | wide and low | any other | `Columns`: the lists and the console left, Queries right |
 //! | *small*: any other | any | `Tabs`: one pane at a time |
+//!
+//! A *page*, such as the help or the log, opens over the panes. A script's `#! show` says which panes a caption is
+//! about; the first caption of the tour is about all of them.
 //!
 //! The modules form layers, each of which uses only those before it: `theme`, `scene`, `widgets`, `diagrams`, `panes`,
 //! `pages`, `chrome` and `export`.
@@ -161,7 +164,7 @@ fn draw_full_width(canvas: &mut Canvas, window: Rect, scene: &Scene) {
 fn draw_caption_column(canvas: &mut Canvas, window: Rect, scene: &Scene) {
     let areas = divide_into_columns(window, scene);
     draw_top(canvas, &Areas { card: areas.side, ..areas }, scene);
-    draw_picture(canvas, areas.body, scene);
+    draw_beside_caption(canvas, areas.body, scene);
     draw_bottom(canvas, &areas, Overlay::beside_pane(scene, &PaneAreas::columns(&areas), areas.console), scene);
 }
 
@@ -236,7 +239,7 @@ fn draw_bottom(canvas: &mut Canvas, areas: &Areas, overlay: Option<Overlay>, sce
 }
 
 /// Draws what the caption in the left column is about, and says so if it does not fit.
-fn draw_picture(canvas: &mut Canvas, area: Rect, scene: &Scene) {
+fn draw_beside_caption(canvas: &mut Canvas, area: Rect, scene: &Scene) {
     match scene.ui.top_page() {
         Some(page) => pages::draw(canvas, area, scene, page),
         None => panes::draw_spotlight(canvas, area, scene),

@@ -21,7 +21,7 @@ use super::{
         layout::MIN_SIZE_FOR_ALL_PANES,
     },
 };
-use crate::ui::{Pane, Script, Spotlight};
+use crate::ui::{Focus, Pane, Script, Spotlight};
 
 pub(super) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene, pane: Pane) {
     match pane {
@@ -40,8 +40,9 @@ pub(super) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene, pane: Pane) {
 pub(super) fn is_list_browsed(scene: &Scene) -> bool {
     let ui = scene.ui;
     let has_focus = frame::has_focus(scene, Pane::Peers) || frame::has_focus(scene, Pane::Buckets);
+    let is_filtered = ui.focus() == Focus::Filter || !ui.filter().is_empty();
     // A replay starts with the focus on the peers, so there the focus alone says nothing.
-    let is_in_use = ui.selected_row(ui.pane()).is_some() || !ui.filter().is_empty() || ui.explained_topic().is_some();
+    let is_in_use = ui.selected_row(ui.pane()).is_some() || is_filtered || ui.explained_topic().is_some();
     has_focus && (is_in_use || !ui.is_replay())
 }
 
@@ -74,7 +75,7 @@ pub(super) fn draw_spotlight(canvas: &mut Canvas, area: Rect, scene: &Scene) {
 pub(super) fn draw_all(canvas: &mut Canvas, areas: &PaneAreas, scene: &Scene) {
     previews::draw(canvas, areas, scene);
     // The first caption of the tour is about the whole screen.
-    let spotlight = scene.spotlight.filter(|_| !scene.ui.is_tour_offered()).unwrap_or(Spotlight::All);
+    let spotlight = if scene.ui.is_tour_offered() { Spotlight::All } else { scene.spotlight.unwrap_or(Spotlight::All) };
     for (pane, area) in [(Pane::Peers, areas.peers), (Pane::Buckets, areas.buckets), (Pane::Queries, areas.queries)] {
         draw(canvas, area, scene, pane);
         if !spotlight.includes(pane) {

@@ -153,9 +153,13 @@ fn markup_style(span: &CaptionSpan, theme: &Theme) -> Style {
     style
 }
 
-/// Returns the script that has a banner in place of its card. A tour that is only offered has neither.
+/// Returns the script that has a banner in place of its card.
 fn suspended_script<'a>(scene: &Scene<'a>) -> Option<&'a Script> {
-    scene.ui.active_script().filter(|script| script.is_suspended() && !script.is_offered_tour())
+    // The footer offers the tour, but a presentation has none.
+    if scene.ui.is_tour_offered() && !scene.ui.is_presenting() {
+        return None;
+    }
+    scene.ui.active_script().filter(|script| script.is_suspended())
 }
 
 /// Returns the number of lines that the card takes in a window, or 0 if there is no card.

@@ -23,6 +23,7 @@ use crate::{
         widgets::{
             canvas::{Canvas, padded, split_top, to_u16},
             frame::Legend,
+            layout::Arrangement,
             line, text,
         },
     },
@@ -89,7 +90,7 @@ pub(crate) fn draw_diagram(canvas: &mut Canvas, area: Rect, scene: &Scene, query
     let with_titles = Diagram::new(scene, query, lookup, area.as_size());
     let without_titles = || Diagram::without_titles(scene, query, lookup, area.as_size());
     let hides_essential = area.height < essential && (area.height < MIN_HEIGHT_TO_KEEP_TITLES || !canvas.lacks_rows);
-    let is_described = canvas.layout.picture.is_some() && query.finished.is_some();
+    let is_described = canvas.layout.arrangement == Arrangement::CaptionColumn && query.finished.is_some();
     let hides_closest = is_described && !with_titles.shows_all_closest() && without_titles().shows_all_closest();
     let has_titles = !(hides_essential || hides_closest);
 

@@ -97,7 +97,7 @@ impl<'a> KeyMap<'a> {
                 census.mark(entry.peer, Mark::InTable);
             }
         }
-        let traced_query = shown_query.filter(|_| self.role != Role::Tour);
+        let traced_query = if self.role == Role::Tour { None } else { shown_query };
         let hops = traced_query.map_or_else(Vec::new, |query| lookup::highlighted_path(scene, query));
         for peer in &hops {
             census.mark(*peer, Mark::Plain);
