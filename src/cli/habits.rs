@@ -19,7 +19,10 @@ pub(super) fn suggest_command_line(error: clap::Error, args: &[OsString]) -> cla
     if let Some(ContextValue::String(option)) = error.get(ContextKind::InvalidArg)
         && matches!(option.as_str(), "-v" | "--verbose")
     {
-        return with_tip(error, "to write a log, use `--log FILE`; set KADSCOPE_LOG=debug for more detail".to_owned());
+        return with_tip(
+            error,
+            "a node writes a log with `--log FILE`; set KADSCOPE_LOG=debug for more detail".to_owned(),
+        );
     }
     let typed: Option<Vec<String>> = args.iter().map(|arg| arg.to_str().map(str::to_owned)).collect();
     let Some(typed) = typed else { return error };

@@ -16,7 +16,7 @@ pub struct ChosenIds {
 /// The reason why a list of IDs cannot be used.
 #[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
 pub enum IdsError {
-    #[error("IDs must be binary, as in 0001,0100,0111, or decimal, as in 1,4,7 with --bits 4")]
+    #[error("IDs must be binary or decimal, and separated by commas, as in 0001,0100,0111 or 1,4,7 --bits 4")]
     NotNumbers,
     #[error("{0} is not binary; for decimal IDs, add their width, as in --bits 4")]
     NotBinary(String),
