@@ -50,7 +50,7 @@ fn mistakes_of_simulated_nodes_are_caught() {
     }
 
     let report = report.join("\n");
-    assert!(fewest_caught >= file_count - MAX_MISSED, "{report}");
+    assert!(fewest_caught >= file_count - share(MAX_MISSED), "{report}");
     writeln!(io::stderr(), "{report}").expect("failed to print the report");
 }
 
