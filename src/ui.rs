@@ -54,7 +54,7 @@ use status_message::StatusMessage;
 /// How many rows Page Up and Page Down move. In a large window every pane shows more rows, so none is skipped.
 const ROWS_PER_PAGE: i32 = 10;
 
-const MOUSE_HINT: &str = "to select or paste text, hold Shift (Mac: fn or Option) or type `mouse off`";
+const MOUSE_HINT: &str = "to select or paste, hold Shift (Mac: fn or Option) or type `mouse off`";
 
 /// A part of the UI that Esc closes.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]

@@ -208,7 +208,7 @@ fn right_and_middle_clicks_say_how_to_paste() {
         session.wait_for(line);
         session.assert_hides("hold Shift");
         session.type_keys(&format!("\x1b[<{button};1;1M\x1b[<{button};1;1m"));
-        session.wait_for("paste text, hold Shift");
+        session.wait_for("paste, hold Shift");
         session.assert_shows(line);
     }
     session.terminate();
