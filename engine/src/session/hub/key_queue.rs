@@ -43,12 +43,18 @@ struct QueuedCommand {
     key: Option<Key>,
     switches_node: bool,
     changes_links: bool,
-    starts_query: bool,
-    is_write: bool,
     /// Whether queries are paused after this command, if it is `pause` or `resume`.
     pauses: Option<bool>,
     /// `None` once the command has been dispatched.
     dispatch: Option<Dispatch>,
+}
+
+/// A command that waits for the node's first peers.
+struct HeldCommand {
+    queued: QueuedCommand,
+    dispatch: Dispatch,
+    starts_query: bool,
+    is_write: bool,
 }
 
 /// The unfinished commands, in the order in which they were submitted.
@@ -60,7 +66,7 @@ pub(super) struct KeyQueue {
     /// The commands that had to wait, and then found the inbox full.
     refused: VecDeque<(CommandId, String)>,
     /// The commands from the first query on, for as long as queries are held.
-    held: Option<Vec<(QueuedCommand, Dispatch)>>,
+    held: Option<Vec<HeldCommand>>,
 }
 
 impl KeyQueue {
@@ -89,17 +95,18 @@ impl KeyQueue {
                 command,
                 Command::Demo(DemoCommand::Heal | DemoCommand::Latency { .. } | DemoCommand::Loss { .. })
             ),
-            starts_query: command.starts_query(),
-            is_write: matches!(command, Command::Node(NodeCommand::Put { .. } | NodeCommand::Provide { .. })),
             pauses,
             dispatch: None,
         };
+
+        let starts_query = command.starts_query();
         let finds_peer = matches!(command, Command::Node(NodeCommand::Dial(_) | NodeCommand::Add { .. }));
-        let may_pass = |earlier: &QueuedCommand| finds_peer && earlier.starts_query;
+        let may_pass = |earlier: &HeldCommand| finds_peer && earlier.starts_query;
         if let Some(held) = &mut self.held
-            && (queued.starts_query || !held.iter().all(|(earlier, _)| may_pass(earlier)))
+            && (starts_query || !held.iter().all(may_pass))
         {
-            held.push((queued, dispatch));
+            let is_write = matches!(command, Command::Node(NodeCommand::Put { .. } | NodeCommand::Provide { .. }));
+            held.push(HeldCommand { queued, dispatch, starts_query, is_write });
             return Ok(());
         }
         self.enqueue(queued, dispatch)
@@ -123,7 +130,7 @@ impl KeyQueue {
     }
 
     pub(super) fn release(&mut self) {
-        for (queued, dispatch) in self.held.take().unwrap_or_default() {
+        for HeldCommand { queued, dispatch, .. } in self.held.take().unwrap_or_default() {
             let refusal = (queued.id, queued.line.clone());
             if self.enqueue(queued, dispatch).is_err() {
                 self.refused.push_back(refusal);
@@ -133,7 +140,7 @@ impl KeyQueue {
 
     /// Dispatches the held commands without waiting for each other, because the node is about to stop.
     pub(super) fn flush_held(&mut self) {
-        for (queued, dispatch) in self.held.take().unwrap_or_default() {
+        for HeldCommand { queued, dispatch, .. } in self.held.take().unwrap_or_default() {
             if dispatch().is_err() {
                 self.refused.push_back((queued.id, queued.line));
             }
@@ -141,11 +148,11 @@ impl KeyQueue {
     }
 
     pub(super) fn holds_write(&self) -> bool {
-        self.held.iter().flatten().any(|(queued, _)| queued.is_write)
+        self.held.iter().flatten().any(|held| held.is_write)
     }
 
     pub(super) fn last_held(&self) -> Option<(CommandId, &str)> {
-        let (queued, _) = self.held.as_ref()?.last()?;
+        let queued = &self.held.as_ref()?.last()?.queued;
         Some((queued.id, &queued.line))
     }
 
@@ -182,7 +189,7 @@ impl KeyQueue {
         let mut busy_keys = HashSet::new();
         let mut is_any_waiting = false;
         let mut is_behind_be = false;
-        for QueuedCommand { id, line, key, switches_node, changes_links, pauses, dispatch, .. } in &mut self.commands {
+        for QueuedCommand { id, line, key, switches_node, changes_links, pauses, dispatch } in &mut self.commands {
             if is_behind_be && !*changes_links {
                 return;
             }
