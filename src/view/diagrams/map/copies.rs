@@ -215,10 +215,11 @@ impl<'a> Copies<'a> {
     pub(super) fn bracket(&self, closer_faults: &[Mark]) -> Bracket {
         let total = self.closest.len();
         let held = self.count_closest(|peer| self.has_copy(peer));
-        let subject = match self.qualifier(closer_faults) {
+        let qualifier = self.qualifier(closer_faults);
+        let subject = match qualifier {
             " other" => format!("{total} closest besides you"),
-            qualifier if self.is_this_node_skipped() => format!("{total} closest{qualifier} peers"),
-            qualifier => format!("{total} closest{qualifier}"),
+            _ if self.is_this_node_skipped() => format!("{total} closest{qualifier} peers"),
+            _ => format!("{total} closest{qualifier}"),
         };
         let unchecked = self.count_closest(|peer| !self.is_checked(peer));
         if held == 0 && (!self.is_expected() || unchecked > 0) {
@@ -235,7 +236,11 @@ impl<'a> Copies<'a> {
             vec![format!("{subject}: sent to {share}")]
         } else if self.target.kind == RecordKind::Provider {
             let verb = if is_current { inflect(held, "knows", "know") } else { "knew" };
-            vec![format!("{subject}: {share} {verb} a provider"), format!("{held} of {total} {verb} a provider")]
+            let mut labels = vec![format!("{subject}: {share} {verb} a provider")];
+            if qualifier.is_empty() {
+                labels.push(format!("{held} of {total} {verb} a provider"));
+            }
+            labels
         } else {
             let verb = if is_current { inflect(held, "has", "have") } else { "had" };
             vec![format!("{subject}: {share} {verb} it")]
