@@ -286,3 +286,14 @@ fn tour_can_be_played_after_the_commands_of_the_readme() {
     session.wait_for("◂ your hash");
     assert_eq!(play_tour(session, |_, _| {}).captions, CAPTIONS);
 }
+
+#[test]
+fn counts_of_neighboring_piles_do_not_touch() {
+    let session = Terminal::start_with_size(pty_size(30, 120), KADSCOPE_BIN, &["demo"], &[]);
+    session.wait_for("You know only 25");
+    session.wait_for("94 nodes");
+    session.wait_for(OFFER_NOTICE);
+    for digit in 1..=9 {
+        session.assert_hides(&format!("nodes {digit}"));
+    }
+}

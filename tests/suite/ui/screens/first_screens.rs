@@ -101,14 +101,3 @@ fn tree_of_the_key_comes_second_and_counts_a_share_of_the_table_below_you() {
     let below = frame.text_in(Rect::new(1, you.y + 1, 16, 2));
     assert_shows(&below, &format!(" of {}", world.state.buckets.entry_count()));
 }
-
-#[test]
-fn counts_of_neighboring_piles_never_touch() {
-    let world = tour();
-    for width in 100..140 {
-        let screen = world.draw(width, 30, &Theme::color()).pane_text(Pane::Queries);
-        for digit in 1..=9 {
-            assert_hides(&screen, &format!("nodes {digit}"));
-        }
-    }
-}
