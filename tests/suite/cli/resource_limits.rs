@@ -48,10 +48,17 @@ fn start_demo(node_count: &str) -> (Process, String) {
 /// Crawls a network that has more nodes than the crawling process may open files.
 fn assert_crawl_reaches_every_peer(node_count: &str, ulimit: &str, crawl: &str) {
     let (_network, address) = start_demo(node_count);
-    let output = run_client(ulimit, &address, &["bootstrap", crawl, "put greeting hello"]);
+    let dir = tempfile::tempdir().expect("failed to create temp dir");
+    let path = dir.path().join("peers.csv");
+    let export = format!("export {}", path.display());
+    let output = run_client(ulimit, &address, &["bootstrap", crawl, "put greeting hello", &export]);
 
     let stdout = String::from_utf8(output.stdout).expect("the output should be UTF-8");
-    assert!(stdout.contains(&format!("{node_count} peers found, {node_count} reached. ")), "{ulimit}: {stdout}");
+    // Only the export says why a peer failed.
+    let peers = std::fs::read_to_string(&path).unwrap_or_default();
+    let failed_peers: Vec<&str> = peers.lines().filter(|row| !row.contains(",answered,")).collect();
+    let summary = format!("{node_count} peers found, {node_count} reached. ");
+    assert!(stdout.contains(&summary), "{ulimit}: {stdout}{failed_peers:#?}");
     assert!(stdout.contains("acknowledged by 20 of 20"), "{ulimit}: {stdout}");
     assert_eq!(output.status.code(), Some(0), "{ulimit}: {stdout}");
 }
