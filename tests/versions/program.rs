@@ -33,6 +33,10 @@ fn main() -> Result<(), Box<dyn Error>> {
     let provided_key = RecordKey::new(b"greeting");
     responder.behaviour_mut().start_providing(provided_key.clone())?;
 
+    // This replaces the automatic bootstrap, which would start after half a second and might outlast the program.
+    let query = requester.behaviour_mut().bootstrap()?;
+    run_until_finished(&mut requester, &mut responder, query);
+
     let query = requester.behaviour_mut().put_record(Record::new(b"answer".to_vec(), b"42".to_vec()), Quorum::One)?;
     run_until_finished(&mut requester, &mut responder, query);
 
