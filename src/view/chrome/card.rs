@@ -155,7 +155,7 @@ fn markup_style(span: &CaptionSpan, theme: &Theme) -> Style {
 
 /// Returns the script that has a banner in place of its card.
 fn suspended_script<'a>(scene: &Scene<'a>) -> Option<&'a Script> {
-    // The footer offers the tour, but a presentation has none.
+    // The footer offers the tour, but a presentation has no footer.
     if scene.ui.is_tour_offered() && !scene.ui.is_presenting() {
         return None;
     }

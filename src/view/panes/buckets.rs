@@ -163,8 +163,8 @@ fn draw_details(canvas: &mut Canvas, area: Rect, scene: &Scene) -> Legend {
     legend
 }
 
-/// Returns the bucket that covers the key of the query being shown. A lookup starts with the peers in it, so it
-/// would give a guess away.
+/// Returns the bucket that covers the key of the query being shown. A lookup starts with the peers in it, so
+/// this returns `None` while a guess is due.
 fn key_bucket(scene: &Scene) -> Option<u16> {
     if scene.is_alone() || scene.hides.next_step {
         return None;

@@ -254,7 +254,7 @@ pub(crate) fn draw_table(canvas: &mut Canvas, area: Rect, scene: &Scene, pane: P
     let max_hash_width = max_hash_width(area);
     // A narrow demo table has no text that could take up the spare columns.
     let max_bucket_width = if is_demo && !is_detailed { usize::MAX } else { BUCKET_WIDTH };
-    // The buckets would then take the column that sets the pings apart too.
+    // Keep two blanks between a wide bucket label and the ping.
     let min_ping_width = if max_bucket_width > BUCKET_WIDTH { 7 } else { 6 };
     let chart_width = PING_CHART_WIDTH + " max 999 ms".len();
     let agent_width = widest(scene, &peers, agent);

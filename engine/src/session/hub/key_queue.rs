@@ -6,7 +6,7 @@
 //! other commands run concurrently.
 //!
 //! While a node looks for its first peers, the queue can also hold back a query, and with it all later commands.
-//! `dial` and `add` pass held queries, because they bring the peer that those wait for.
+//! `dial` and `add` overtake held queries, which may be waiting for that very peer.
 
 use std::collections::{HashSet, VecDeque};
 
