@@ -57,12 +57,12 @@ pub(crate) struct Output {
 }
 
 impl Output {
-    /// Appends bytes. An unfinished frame is held back, so that tests never see a half-drawn screen.
     pub(crate) fn reports_focus(&self) -> bool {
         let text = String::from_utf8_lossy(&self.bytes);
         text.rfind("\x1b[?1004h") > text.rfind("\x1b[?1004l")
     }
 
+    /// Appends bytes. An unfinished frame is held back, so that tests never see a half-drawn screen.
     fn append(&mut self, chunk: &[u8]) {
         self.bytes.extend_from_slice(chunk);
         let pending = &self.bytes[self.processed..];
