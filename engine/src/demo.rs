@@ -331,6 +331,8 @@ impl Network {
     }
 
     /// Forms the network, and starts to observe n0.
+    ///
+    /// n0 counts as started only when its state has been reported, because scripts and captions then read that state.
     async fn build(&mut self) -> Result<(), Error> {
         let node_count = self.plan.config.node_count;
         if self.plan.config.may_sleep() {
@@ -341,7 +343,11 @@ impl Network {
             self.build_settled(node_count).await?;
         }
 
+        self.flush_events();
         self.attach_observer().await;
+        // n0 handles its messages in order, so its observer is up to date once it has replied.
+        self.supervisor.routing_table(NodeIndex::FIRST).await;
+        self.demo.send_modify(|demo| demo.started_count = node_count - self.join_queue.len());
         Ok(())
     }
 
@@ -351,7 +357,6 @@ impl Network {
 
         self.start_node(NodeIndex::FIRST, self.plan.node_config(NodeIndex::FIRST));
         self.supervisor.wait_until_ready(1).await?;
-        self.demo.send_modify(|demo| demo.started_count = 1);
         self.join_queue.extend(NodeIndex::range(1..node_count));
         Ok(())
     }
@@ -376,7 +381,7 @@ impl Network {
                 );
             }
             self.supervisor.wait_until_ready(batch_end - batch_start).await?;
-            self.demo.send_modify(|demo| demo.started_count = batch_end);
+            self.demo.send_modify(|demo| demo.started_count = batch_end - 1);
         }
         Ok(())
     }

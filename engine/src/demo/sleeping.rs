@@ -160,8 +160,7 @@ impl Network {
             self.plan.add_peers(nodes.iter().map(|node| node.peer));
             self.demo.send_modify(|demo| {
                 demo.extend(nodes);
-                // The count is only complete once n0 is ready.
-                demo.started_count = batch_end.min(node_count - 1);
+                demo.started_count = batch_end - 1;
             });
             yield_now().await;
         }
@@ -183,9 +182,7 @@ impl Network {
         self.observed.emit(Event::NetworkStarted(Arc::new(StartedNodes { first: NodeIndex::FIRST, peers })));
 
         self.wake(NodeIndex::FIRST);
-        self.supervisor.wait_until_ready(1).await?;
-        self.demo.send_modify(|demo| demo.started_count = node_count);
-        Ok(())
+        self.supervisor.wait_until_ready(1).await
     }
 
     /// Handles the event, then wakes as many of the dialed nodes as memory allows.

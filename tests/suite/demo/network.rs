@@ -3,6 +3,8 @@
 
 use std::{
     collections::BTreeSet,
+    iter,
+    net::Ipv4Addr,
     time::{Duration, Instant},
 };
 
@@ -16,9 +18,13 @@ use kadscope_engine::{
     session::{self, Session},
     state::{DemoNetwork, PeerStatus, Query, State, demo::LifecycleState},
 };
+use tokio::{
+    sync::{mpsc, watch},
+    time::timeout,
+};
 
 use crate::common::{
-    self, NodeHarness,
+    self, NodeHarness, TEST_TIMEOUT,
     assertions::{assert_contains, assert_ends_with, assert_starts_with},
     default_node_config, key,
     wait::Deadline,
@@ -361,6 +367,34 @@ async fn bootstrap_that_began_before_its_node_was_selected_is_listed() {
     network.wait_for_demo(|demo| demo.count(LifecycleState::Running) == 31).await;
     network.run_ok("be n30").await;
     network.wait_for_state(|state| state.queries.running().any(|query| query.kind == Kind::Bootstrap)).await;
+}
+
+/// Returns the events that a network has emitted by the moment at which it counts as started.
+async fn events_until_started(config: demo::Config) -> Vec<Event> {
+    let (demo_tx, mut demo) = watch::channel(DemoNetwork::new(config.node_count));
+    let (_orders_tx, orders) = mpsc::channel(1);
+    let (events_tx, mut events) = mpsc::unbounded_channel();
+    tokio::select! {
+        biased;
+        result = demo::run(config, demo_tx, orders, Box::new(events_tx)) => panic!("the network ended: {result:?}"),
+        result = timeout(TEST_TIMEOUT, demo.wait_for(|demo| !demo.is_starting())) => {
+            assert!(result.is_ok(), "the network did not start");
+        }
+    }
+    iter::from_fn(|| events.try_recv().ok()).collect()
+}
+
+/// With a single thread, n0 cannot catch up between the start and the check.
+#[tokio::test]
+async fn started_network_has_reported_the_routing_table_of_n0() {
+    let asleep = demo_config(8);
+    let awake = demo::Config { tcp_ip: Some(Ipv4Addr::LOCALHOST.into()), ..demo_config(8) };
+    let joining = demo::Config { join: true, ..demo_config(1) };
+    for config in [asleep, awake, joining] {
+        let events = events_until_started(config).await;
+        let has_table = events.iter().any(|event| matches!(event, Event::Node(NodeEvent::RoutingTable { .. })));
+        assert!(has_table, "{events:#?}");
+    }
 }
 
 #[tokio::test(flavor = "multi_thread")]
