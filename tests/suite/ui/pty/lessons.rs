@@ -129,6 +129,7 @@ pub(super) fn play_until(session: &mut Terminal, text: &str) {
             return;
         }
         assert_ne!(state.invitation, Some(Invitation::StartNextLesson), "no caption contains {text:?}");
+        assert_ne!(state.invitation, Some(Invitation::StartOver), "{}", session.contents());
         press_enter(session, &state);
     }
 }
@@ -471,7 +472,7 @@ mod slow {
         play_until(&mut session, "A newcomer is now the closest");
         session.wait_for_screen("the closest node without a copy", |screen| {
             let mut rows = screen.lines().zip(screen.lines().skip(1));
-            let leaves = rows.find(|(_, names)| names.contains("n41   ◆ key"));
+            let leaves = rows.find(|(_, names)| names.contains("n20   ◆ key"));
             leaves.is_some_and(|(marks, _)| marks.trim_end_matches([' ', '╎', '│']).ends_with('□'))
         });
         play_until(&mut session, "hold the value again");
