@@ -89,7 +89,8 @@ pub(super) fn wait_for_invitation(session: &Terminal) -> ScriptState {
             Invitation::Step => (state.paused_query.is_some() || state.next_marks.is_some()) && !state.is_query_busy(),
             _ => !state.card_title.is_empty(),
         };
-        is_ready.then_some(state)
+        // A caption gets its numbers when the network has started, which would look like the effect of a key.
+        (is_ready && !screen.contains(" · starting node ")).then_some(state)
     })
 }
 
