@@ -305,6 +305,7 @@ fn closest_keeps_the_kind_of_record_of_its_key() {
     // The short label has no room to say which four are meant.
     let closest = world.demo.closest(&key.position(), 1, None)[0];
     world.demo.set_state(closest, LifecycleState::Stopped);
+    assert_shows(&world.screen(200, 55), "4 closest running");
     for width in (80..=200).step_by(10) {
         assert_hides(&world.screen(width, 55), "of 4 know a provider");
     }
