@@ -34,7 +34,7 @@ use kadscope_engine::{
     dht::{Position, Timestamp},
     event::Warning,
     replay::{PlaybackState, ReplaySession},
-    session::{self, ObservedState, RecordingOptions, Session, Signal},
+    session::{self, CommandTarget, ObservedState, RecordingOptions, Session, Signal},
     state::{DemoNetwork, State, notices::NoticeKind},
 };
 pub use source::EventSource;
@@ -132,10 +132,17 @@ pub async fn start(mut config: Config) -> Result<Ending, Error> {
     let Session { task, observed, demo, commands } = session;
     let hub = commands.hub.clone();
     let state = observed.current();
-    let hold = readiness.map(|readiness| readiness.hold_queries(&commands, state.clone()));
+    if let Some(readiness) = readiness {
+        readiness.hold_queries(hub.clone(), state.clone());
+    }
+    // This keeps a real node running, so that it still gets a waiting `put` that was followed by `quit`.
+    let node_inbox = matches!(commands.target(), CommandTarget::Node(_)).then(|| commands.target().clone());
     let feed = Feed { observed, demo, backend: Backend::Live(commands), playback: None, saves_records, warning };
     let loop_result = run_in_terminal(&mut config.settings, script, feed, shutdown).await;
-    drop(hold);
+    if let Some(inbox) = node_inbox {
+        hub.flush_commands();
+        drop(inbox);
+    }
     // The reader of a pipe leaves when the pipe is closed.
     let record = hub.recording_options().filter(|options| options.path.is_file());
     let session_result = lifecycle::finish_session(task, &hub).await;

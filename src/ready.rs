@@ -7,13 +7,12 @@ use kadscope_engine::{
     dht::{LISTEN_TIMEOUT, Via},
     format::{escape, format_exact_duration},
     node::{self, Contact, JoinProgress, JoinSink},
-    session::{CommandSender, CommandTarget, Config, Hub, ObservedState, StateReceiver},
+    session::{Config, Hub, ObservedState, StateReceiver},
     state::{DemoNetwork, Peer, PeerStatus, State},
 };
 use tokio::{
     join, select,
     sync::watch,
-    task::JoinHandle,
     time::{Instant, sleep, timeout, timeout_at},
 };
 
@@ -45,21 +44,6 @@ pub(crate) struct Readiness {
     has_saved_peers: bool,
 }
 
-/// Holds back typed queries until the node has met its peers, or until this is dropped.
-pub(crate) struct QueryHold {
-    hub: Hub,
-    task: JoinHandle<()>,
-    /// Keeps the node running, so that it still gets a `put` that was followed by `quit`.
-    _inbox: CommandTarget,
-}
-
-impl Drop for QueryHold {
-    fn drop(&mut self) {
-        self.task.abort();
-        self.hub.flush_held_commands();
-    }
-}
-
 impl Readiness {
     pub(crate) fn new(config: &mut Config, limit: ReadyLimit) -> Self {
         let Config::Node(node) = config else {
@@ -85,14 +69,13 @@ impl Readiness {
         Some(Self::new(config, ReadyLimit { duration, is_explicit: false }))
     }
 
-    pub(crate) fn hold_queries(self, commands: &CommandSender, state: StateReceiver) -> QueryHold {
-        let hub = commands.hub.clone();
+    /// Holds back typed queries until the node has met its peers.
+    pub(crate) fn hold_queries(self, hub: Hub, state: StateReceiver) {
         hub.hold_queries();
-        let task = tokio::spawn(async move {
+        tokio::spawn(async move {
             let _ = timeout(self.limit.duration, self.wait_silently(state, &hub)).await;
             hub.release_queries();
         });
-        QueryHold { hub: commands.hub.clone(), task, _inbox: commands.target().clone() }
     }
 
     /// Waits for the same peers as [`Self::wait`], without printing over the screen.

@@ -360,9 +360,9 @@ impl Hub {
         self.subscribers().tracker.queue.release();
     }
 
-    /// Sends all held commands at once to a node that is about to stop.
-    pub fn flush_held_commands(&self) {
-        self.subscribers().tracker.queue.flush_held();
+    /// Sends all waiting commands at once to a node that is about to stop.
+    pub fn flush_commands(&self) {
+        self.subscribers().tracker.queue.flush();
     }
 
     /// Returns whether a `put` or a `provide` is held.

@@ -138,11 +138,14 @@ impl KeyQueue {
         }
     }
 
-    /// Dispatches the held commands without waiting for each other, because the node is about to stop.
-    pub(super) fn flush_held(&mut self) {
-        for HeldCommand { queued, dispatch, .. } in self.held.take().unwrap_or_default() {
-            if dispatch().is_err() {
-                self.refused.push_back((queued.id, queued.line));
+    /// Dispatches every command that still waits, because the node is about to stop.
+    pub(super) fn flush(&mut self) {
+        self.release();
+        for queued in &mut self.commands {
+            if let Some(dispatch) = queued.dispatch.take()
+                && dispatch().is_err()
+            {
+                self.refused.push_back((queued.id, queued.line.clone()));
             }
         }
     }

@@ -2,15 +2,16 @@
 //!
 //! The terminal must be restored, files must be complete, and the exit status must contain the signal.
 
-use std::{env, fs, thread};
+use std::{env, fs, net::TcpListener, thread};
 
 use kadscope::terminal::{MouseCapture, Screen as _, Tty};
+use libp2p::PeerId;
 use portable_pty::ExitStatus;
 
 use super::{LEAVE_ALTERNATE_SCREEN, SMALL_DEMO, path_in, read_file, record_script};
 use crate::common::{
     assertions::assert_contains,
-    process::{KADSCOPE_BIN, send_signal},
+    process::{KADSCOPE_BIN, loopback_args, send_signal},
     temp_dir,
     terminal::{Terminal, exit_on_close, key, lock},
     wait::wait_until,
@@ -170,4 +171,24 @@ fn panic_is_printed_after_terminal_is_restored() {
     let offsets = ["drawing", LEAVE_ALTERNATE_SCREEN, "thread 'swarm'"].map(|text| output.find(text));
     assert!(offsets[0].is_some(), "{output:?}");
     assert!(offsets.is_sorted(), "{output:?}");
+}
+
+#[test]
+fn put_that_waits_for_an_earlier_one_at_quit_is_saved() {
+    let silent_peer = TcpListener::bind("127.0.0.1:0").expect("failed to bind a port");
+    let port = silent_peer.local_addr().expect("failed to read the port").port();
+    let folder = temp_dir();
+    let data = path_in(&folder, "data");
+    let arguments = loopback_args(&["--data", &data]);
+
+    let mut session = Terminal::start(&arguments);
+    session.type_line(&format!("add {} /ip4/127.0.0.1/tcp/{port}", PeerId::random()));
+    session.type_line("put color red");
+    session.run("put color blue", "will run after");
+    session.quit();
+    drop(silent_peer);
+
+    let mut session = Terminal::start(&arguments);
+    session.run("get color", "get color: ");
+    session.assert_shows("get color: blue");
 }
