@@ -64,7 +64,10 @@ fn json_results(output: &Output) -> Vec<(String, bool, String)> {
 fn every_command_gets_the_same_kind_of_result_in_run_and_attach() {
     let is_demo_command = |line: &&str| matches!(parse(line, Context::syntax_only()), Ok(Command::Demo(_)));
     let examples = COMMANDS.iter().map(|spec| spec.example).filter(|line| !matches!(*line, "quit" | "wait 2s"));
-    let (demo_commands, commands): (Vec<&str>, Vec<&str>) = examples.chain(["wait 1ms"]).partition(is_demo_command);
+    let (demo_commands, mut commands): (Vec<&str>, Vec<&str>) = examples.chain(["wait 1ms"]).partition(is_demo_command);
+    // Without a query of its own, `step` would succeed only while the node happens to run one in the background.
+    let step = commands.iter().position(|line| line.starts_with("step")).expect("`step` should have an example");
+    commands.insert(step, "closest greeting");
 
     // Each of the two nodes has a peer of its own, so that neither sees the other's records.
     let (attach_peer, server) = start_pair(&[]);
