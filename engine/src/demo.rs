@@ -381,6 +381,7 @@ impl Network {
                 );
             }
             self.supervisor.wait_until_ready(batch_end - batch_start).await?;
+            // `build` counts n0 last.
             self.demo.send_modify(|demo| demo.started_count = batch_end - 1);
         }
         Ok(())

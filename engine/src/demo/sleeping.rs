@@ -160,6 +160,7 @@ impl Network {
             self.plan.add_peers(nodes.iter().map(|node| node.peer));
             self.demo.send_modify(|demo| {
                 demo.extend(nodes);
+                // `build` counts n0 last.
                 demo.started_count = batch_end - 1;
             });
             yield_now().await;
