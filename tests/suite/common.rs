@@ -53,8 +53,14 @@ use tokio::{
 };
 use wait::{Deadline, time_out, within_deadline};
 
-/// The longest that a test waits for anything. It is generous because CI machines are slow.
-pub(crate) const TEST_TIMEOUT: Duration = Duration::from_secs(180);
+/// Returns the longest that a test waits for anything. The default is generous because CI machines are slow.
+pub(crate) fn test_timeout() -> Duration {
+    const DEFAULT_SECONDS: u64 = 180;
+
+    let seconds = std::env::var("KADSCOPE_TEST_TIMEOUT")
+        .map_or(DEFAULT_SECONDS, |text| text.parse().expect("KADSCOPE_TEST_TIMEOUT should be a number of seconds"));
+    Duration::from_secs(seconds)
+}
 
 /// The limit for something that consists of many waits, such as the life of a process or a whole lesson.
 pub(crate) const SESSION_TIMEOUT: Duration = Duration::from_secs(900);
@@ -261,7 +267,7 @@ impl NodeHarness {
             state: State::new(session),
             events: Vec::new(),
             demo,
-            timeout: TEST_TIMEOUT,
+            timeout: test_timeout(),
             inbox,
             last_command_id: CommandId(0),
             event_rx,

@@ -22,11 +22,11 @@ use kadscope_engine::{
 use tokio::{sync::watch, task::spawn_blocking};
 
 use crate::common::{
-    self, TEST_TIMEOUT,
+    self,
     identity::new_identity,
     pipe::read_pipe,
     process::{LOOPBACK_ARGS, collect_output, kadscope, wait_for_exit},
-    reserve_port,
+    reserve_port, test_timeout,
     wait::Deadline,
 };
 
@@ -36,7 +36,7 @@ type Samples = BTreeMap<String, f64>;
 /// Sends a raw HTTP request and returns the whole response.
 fn send_request(address: SocketAddr, request: &str) -> String {
     let mut stream = TcpStream::connect(address).expect("the server should be listening");
-    stream.set_read_timeout(Some(TEST_TIMEOUT)).expect("failed to set the timeout");
+    stream.set_read_timeout(Some(test_timeout())).expect("failed to set the timeout");
     stream.write_all(request.as_bytes()).expect("failed to write");
     let mut response = String::new();
     stream.read_to_string(&mut response).expect("failed to read the response");

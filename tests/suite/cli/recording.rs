@@ -32,9 +32,10 @@ use tokio::time::{sleep, timeout};
 #[cfg(unix)]
 use crate::common::wait::within_deadline;
 use crate::common::{
-    self, TEST_TIMEOUT,
+    self,
     identity::new_identity,
     process::{RunToEnd as _, kadscope},
+    test_timeout,
     wait::{Deadline, wait_until, wait_until_async},
 };
 
@@ -132,7 +133,7 @@ async fn record_session(config: session::Config, script: &[String], path: &Path)
                 let node = &demo.nodes[node_index];
                 node.state == LifecycleState::Running && node.table_size > 10
             });
-            let _ = timeout(TEST_TIMEOUT, joined).await.unwrap_or_else(|_| panic!("`{line}` timed out"));
+            let _ = timeout(test_timeout(), joined).await.unwrap_or_else(|_| panic!("`{line}` timed out"));
         } else {
             let current_state = state();
             let current_demo = demo.borrow().clone();
@@ -148,7 +149,10 @@ async fn record_session(config: session::Config, script: &[String], path: &Path)
             let deadline = Deadline::start();
             loop {
                 deadline.check(|| format!("`{line}` has not ended"));
-                match timeout(TEST_TIMEOUT, progress.recv()).await.expect("timed out").expect("the session ended early")
+                match timeout(test_timeout(), progress.recv())
+                    .await
+                    .expect("timed out")
+                    .expect("the session ended early")
                 {
                     Progress::Ended(outcome) if outcome.command_id == command_id => break,
                     Progress::Started(id) if id == command_id && is_node_command && state().paused.is_some() => break,
@@ -162,22 +166,25 @@ async fn record_session(config: session::Config, script: &[String], path: &Path)
     let mut demo_updates = demo.clone();
     let all_joined = demo_updates.wait_for(|demo| demo.nodes.iter().all(|node| node.state != LifecycleState::Waiting));
     let nodes =
-        node_liveness(&timeout(TEST_TIMEOUT, all_joined).await.expect("timed out").expect("the session ended early"));
+        node_liveness(&timeout(test_timeout(), all_joined).await.expect("timed out").expect("the session ended early"));
 
     // Dropping the commands ends the session. The demo channel closes once every node has stopped.
     let hub = commands.hub.clone();
     drop(commands);
-    let _ = timeout(TEST_TIMEOUT, task).await.expect("timed out");
+    let _ = timeout(test_timeout(), task).await.expect("timed out");
     if demo.borrow().exists() {
         let deadline = Deadline::start();
-        while timeout(TEST_TIMEOUT, demo_updates.changed()).await.expect("timed out").is_ok() {
+        while timeout(test_timeout(), demo_updates.changed()).await.expect("timed out").is_ok() {
             deadline.check(|| "the demo network is still running");
         }
     }
 
     let mut state_updates = observed.current();
     state_updates.mark_unchanged();
-    assert_eq!(hub.finish(TEST_TIMEOUT), session::ShutdownReport { is_output_complete: true, recording_warning: None });
+    assert_eq!(
+        hub.finish(test_timeout()),
+        session::ShutdownReport { is_output_complete: true, recording_warning: None }
+    );
     assert!(!state_updates.has_changed().unwrap_or(false), "an event was reported after the end");
 
     FinalState { state: State::clone(&state()), nodes }
@@ -1082,13 +1089,16 @@ async fn recording_during_start_lists_each_node_once() {
     hub.start_recording(&path, None, None).expect("failed to write file");
 
     let is_ready = |demo: &DemoNetwork| !demo.is_starting() && demo.running_nodes().count() == 40;
-    timeout(TEST_TIMEOUT, demo.clone().wait_for(is_ready)).await.expect("timed out").expect("the session ended early");
+    timeout(test_timeout(), demo.clone().wait_for(is_ready))
+        .await
+        .expect("timed out")
+        .expect("the session ended early");
 
     let read_recording = || fs::read_to_string(&path).expect("failed to read file");
     let count_starts = || read_recording().lines().filter(|line| line.contains(r#""event":"node_started""#)).count();
     wait_until_async(|| count_starts() >= 40, || "every start should be recorded".to_owned()).await;
     task.abort();
-    assert_eq!(hub.finish(TEST_TIMEOUT).recording_warning, None);
+    assert_eq!(hub.finish(test_timeout()).recording_warning, None);
 
     let mut player = Player::open(&path, ReplayModel::default()).expect("failed to open recording");
     player.seek_to_time(Timestamp(u64::MAX));
@@ -1166,7 +1176,7 @@ async fn recording_without_captions_autoplays_even_when_presenting() {
     for is_presenting in [false, true] {
         let mut playback = replay::open(&path, is_presenting, &|_| {}).expect("failed to open recording");
         let started = playback.playback.wait_for(|replay| replay.is_playing && !replay.is_lecture);
-        assert!(timeout(TEST_TIMEOUT, started).await.is_ok(), "playback did not start");
+        assert!(timeout(test_timeout(), started).await.is_ok(), "playback did not start");
     }
 }
 

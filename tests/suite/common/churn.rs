@@ -15,7 +15,7 @@ use kadscope_engine::{
     state::Query,
 };
 
-use super::{NodeHarness, TEST_TIMEOUT, default_node_config, memory::resident_memory_kb};
+use super::{NodeHarness, default_node_config, memory::resident_memory_kb, test_timeout};
 
 const MAX_QUERY_DURATION: Duration = Duration::from_secs(90);
 const COMMAND_INTERVAL: Duration = Duration::from_secs(1);
@@ -145,7 +145,7 @@ impl ChurnTest {
 
     fn is_finished(&self, duration: Duration) -> bool {
         // A busy machine may need extra time for the first successful lookup.
-        let limit = if self.report.values_found > 0 { duration } else { duration + TEST_TIMEOUT };
+        let limit = if self.report.values_found > 0 { duration } else { duration + test_timeout() };
         self.started_at.elapsed() >= limit
     }
 

@@ -11,7 +11,7 @@ use std::{
 };
 
 use super::{
-    SESSION_TIMEOUT, TEST_TIMEOUT, print_captured, temp_dir,
+    SESSION_TIMEOUT, print_captured, temp_dir, test_timeout,
     wait::{poll_for, time_out, wait_until},
 };
 
@@ -89,10 +89,10 @@ pub(super) fn set_home(command: &mut Command, home: &Path) {
     command.envs(names.iter().map(|name| (name, home)));
 }
 
-/// Waits until a process exits. Kills it and panics after [`TEST_TIMEOUT`].
+/// Waits until a process exits. Kills it and panics after [`test_timeout`].
 #[track_caller]
 pub(crate) fn wait_for_exit(child: &mut Child) -> ExitStatus {
-    let Some(status) = poll_for(TEST_TIMEOUT, || child.try_wait().expect("failed to get the process status")) else {
+    let Some(status) = poll_for(test_timeout(), || child.try_wait().expect("failed to get the process status")) else {
         let _ = child.kill();
         time_out("the process did not exit");
     };

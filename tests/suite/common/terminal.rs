@@ -14,10 +14,9 @@ use tempfile::TempDir;
 use vt100::MouseProtocolMode;
 
 use super::{
-    TEST_TIMEOUT,
     pipe::Pipe,
     process::{KADSCOPE_BIN, clean_command, send_signal, set_home},
-    temp_dir,
+    temp_dir, test_timeout,
     wait::{Deadline, poll_for, time_out, wait_until},
 };
 
@@ -207,7 +206,7 @@ impl Terminal {
             let processed = Some(lock(&self.output).processed);
             if mem::replace(&mut seen_bytes, processed) == processed { None } else { extract(&self.contents()) }
         };
-        let Some(value) = poll_for(TEST_TIMEOUT, extract_if_changed) else {
+        let Some(value) = poll_for(test_timeout(), extract_if_changed) else {
             time_out(format!("waited for {description}:\n{}", self.contents()));
         };
         value
@@ -406,7 +405,7 @@ fn spawn_child(terminal: &dyn SlavePty, command: &mut Command, home: &TempDir) -
 
 /// Returns the exit status of a program, or `None` if it did not end in time and was killed.
 fn wait_or_kill(child: &mut dyn Child) -> Option<ExitStatus> {
-    let status = poll_for(TEST_TIMEOUT, || child.try_wait().expect("failed to wait for the program"));
+    let status = poll_for(test_timeout(), || child.try_wait().expect("failed to wait for the program"));
     if status.is_none() {
         child.kill().expect("failed to kill the program");
     }

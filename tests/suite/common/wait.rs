@@ -7,7 +7,7 @@ use std::{
     time::{Duration, Instant},
 };
 
-use super::TEST_TIMEOUT;
+use super::test_timeout;
 
 const POLL_INTERVAL: Duration = Duration::from_millis(10);
 
@@ -16,9 +16,9 @@ const POLL_INTERVAL: Duration = Duration::from_millis(10);
 pub(crate) struct Deadline(Instant);
 
 impl Deadline {
-    /// Starts a wait of at most [`TEST_TIMEOUT`].
+    /// Starts a wait of at most [`test_timeout`].
     pub(crate) fn start() -> Self {
-        Self::after(TEST_TIMEOUT)
+        Self::after(test_timeout())
     }
 
     pub(crate) fn after(limit: Duration) -> Self {
@@ -57,14 +57,14 @@ pub(crate) fn time_out(last_seen: impl Display) -> ! {
     panic!("timed out at {}\n{last_seen}", callers.join("\n  called from "));
 }
 
-/// Awaits a future for at most [`TEST_TIMEOUT`].
+/// Awaits a future for at most [`test_timeout`].
 pub(crate) async fn within_deadline<T>(description: &str, future: impl Future<Output = T>) -> T {
     Deadline::start().run(future).await.unwrap_or_else(|| time_out(format!("waited for {description}")))
 }
 
 /// Polls a condition that no event announces.
 pub(crate) fn wait_until(mut condition: impl FnMut() -> bool, failure_message: impl FnOnce() -> String) {
-    if poll_for(TEST_TIMEOUT, || condition().then_some(())).is_none() {
+    if poll_for(test_timeout(), || condition().then_some(())).is_none() {
         time_out(failure_message());
     }
 }

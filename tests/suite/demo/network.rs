@@ -24,9 +24,9 @@ use tokio::{
 };
 
 use crate::common::{
-    self, NodeHarness, TEST_TIMEOUT,
+    self, NodeHarness,
     assertions::{assert_contains, assert_ends_with, assert_starts_with},
-    default_node_config, key,
+    default_node_config, key, test_timeout,
     wait::Deadline,
 };
 
@@ -377,7 +377,7 @@ async fn events_until_started(config: demo::Config) -> Vec<Event> {
     tokio::select! {
         biased;
         result = demo::run(config, demo_tx, orders, Box::new(events_tx)) => panic!("the network ended: {result:?}"),
-        result = timeout(TEST_TIMEOUT, demo.wait_for(|demo| !demo.is_starting())) => {
+        result = timeout(test_timeout(), demo.wait_for(|demo| !demo.is_starting())) => {
             assert!(result.is_ok(), "the network did not start");
         }
     }

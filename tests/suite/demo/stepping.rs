@@ -19,7 +19,7 @@ use kadscope_engine::{
 use tokio::{sync::mpsc, time::timeout};
 
 use crate::common::{
-    NodeHarness, TEST_TIMEOUT,
+    NodeHarness,
     identity::new_identity,
     key,
     scripted::{
@@ -27,6 +27,7 @@ use crate::common::{
         ScriptedClient, ScriptedPeer, ScriptedResponse, encode_field, encode_message, encode_peer, encode_record,
     },
     static_network::{NodeCondition, StaticNetwork, random_identity},
+    test_timeout,
     wait::Deadline,
 };
 
@@ -158,7 +159,7 @@ async fn assert_steps_query_announced_peers(settings: &[(usize, usize)], lookup_
 async fn verdict_counts_only_stores_that_arrived() {
     // Keep idle connections open, so that none closes while kad waits for silent peers.
     let mut network =
-        StaticNetwork::start(60, two_fifths_silent, |config| config.policy.idle_timeout = TEST_TIMEOUT).await;
+        StaticNetwork::start(60, two_fifths_silent, |config| config.policy.idle_timeout = test_timeout()).await;
     for (line, kind) in [("put live value", RpcKind::PutValue), ("provide live", RpcKind::AddProvider)] {
         let output = network.node.run_ok(line).await;
         let query = network.node.state.queries.iter().next().expect("the query has just ended").clone();
@@ -222,7 +223,7 @@ async fn assert_serves_requests(node: &mut NodeHarness) {
     while responses < EXPECTED_RESPONSES {
         deadline.check(|| format!("{responses} responses"));
         let got_response =
-            timeout(TEST_TIMEOUT, results_rx.recv()).await.expect("timed out").expect("a sender is alive");
+            timeout(test_timeout(), results_rx.recv()).await.expect("timed out").expect("a sender is alive");
         responses += usize::from(got_response);
     }
 

@@ -10,11 +10,10 @@ use kadscope_engine::{
 use serde_json::Value;
 
 use crate::common::{
-    TEST_TIMEOUT,
     assertions::assert_contains,
     default_node_config,
     process::{run_kadscope, stdout_text},
-    temp_dir,
+    temp_dir, test_timeout,
     wait::within_deadline,
 };
 
@@ -40,7 +39,7 @@ async fn paste(lines: &[&str]) -> Vec<Value> {
     };
     within_deadline(&format!("the results of {lines:?}"), all_results).await;
 
-    session.commands.hub.finish(TEST_TIMEOUT);
+    session.commands.hub.finish(test_timeout());
     let text = std::fs::read_to_string(&path).expect("the events should be readable");
     text.lines().map(|line| serde_json::from_str(line).expect(line)).collect()
 }

@@ -2,10 +2,9 @@
 
 use super::{create_lan, laptop::Laptop, net::Lan};
 use crate::common::{
-    TEST_TIMEOUT,
     child::Process,
     process::{RunToEnd as _, kadscope, stderr_text},
-    temp_dir,
+    temp_dir, test_timeout,
     wait::poll_for,
 };
 
@@ -96,6 +95,6 @@ fn peer_found_by_mdns_is_named_when_it_takes_part() {
     command.args(["serve", "--socket", &socket]);
     let _service = Process::start(&mut command);
     let attach = || kadscope().args(["attach", &socket, "-c", "get greeting"]).run_to_end().expect("failed to attach");
-    let output = poll_for(TEST_TIMEOUT, || Some(attach()).filter(|output| output.status.success()));
+    let output = poll_for(test_timeout(), || Some(attach()).filter(|output| output.status.success()));
     assert_eq!(stderr_text(&output.expect("the service should find the value")), "");
 }

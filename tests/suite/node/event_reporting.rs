@@ -21,13 +21,14 @@ use libp2p::{identity::Keypair, multiaddr::Protocol};
 use tokio::time::timeout;
 
 use crate::common::{
-    NodeHarness, TEST_TIMEOUT,
+    NodeHarness,
     identity::new_identity,
     key,
     scripted::{
         GET_VALUE, KEY_FIELD, PUT_VALUE, RECORD_FIELD, ScriptedClient, encode_field, encode_message, encode_record,
         with_publisher_and_ttl,
     },
+    test_timeout,
     wait::{Deadline, wait_until_async},
 };
 
@@ -172,7 +173,7 @@ async fn record_list_matches_store_after_switching_nodes() {
                 }
             }
         };
-        timeout(TEST_TIMEOUT, wait_for_republish).await.expect("the listed records should match the store");
+        timeout(test_timeout(), wait_for_republish).await.expect("the listed records should match the store");
 
         let republished = count_records_received_after(&network.state, switched_at);
         assert!(republished > 0, "republished records should be visible in the list");
@@ -494,7 +495,7 @@ async fn full_bucket_replaces_unresponsive_peer() {
 async fn full_bucket_keeps_responsive_peer() {
     // Any other connection would change the bucket. Peers never dial a client, and this node redials no lost peers.
     let mut node = NodeHarness::start_isolated(|config| {
-        use_small_buckets(config, TEST_TIMEOUT);
+        use_small_buckets(config, test_timeout());
         config.mode = ModeChoice::Client;
         config.policy.recovers_connections = false;
     })
@@ -509,7 +510,7 @@ async fn full_bucket_keeps_responsive_peer() {
     // The incumbent keeps running. Only its idle connection closes.
     until_disconnected(&mut node, incumbent_id).await;
 
-    let newcomer = start_distant_node(&local_id, TEST_TIMEOUT).await;
+    let newcomer = start_distant_node(&local_id, test_timeout()).await;
     assert_eq!(dial(&mut node, &newcomer).await, (Change::Pending, ChangeCause::Probe(incumbent_id)));
     // kad has no event for a rejected newcomer, so kadscope has to infer this change.
     let change = next_change(&mut node, newcomer.state.session.peer).await;

@@ -18,7 +18,7 @@ use kadscope_engine::{
 use tokio::time::timeout;
 
 use crate::common::{
-    NodeHarness, TEST_TIMEOUT,
+    NodeHarness,
     assertions::{assert_contains, assert_starts_with},
     key,
     scripted::{
@@ -27,6 +27,7 @@ use crate::common::{
         length_prefixed,
     },
     static_network::{NodeCondition, StaticNetwork},
+    test_timeout,
 };
 
 /// The number of honest nodes, including the one under test. It is less than k, so every query reaches all of them.
@@ -395,7 +396,7 @@ async fn node_keeps_responding_after_malformed_requests() {
         // A well-formed message may be a store request, whose stream stays open if the node rejects the record.
         let is_well_formed = i % 4 == 2;
         if !is_well_formed {
-            let joined = timeout(TEST_TIMEOUT, request_task).await.expect("the node should close the stream");
+            let joined = timeout(test_timeout(), request_task).await.expect("the node should close the stream");
             joined.expect("the request task panicked");
         }
 

@@ -19,11 +19,12 @@ use libp2p::{
 use libp2p_autonat::v2::server;
 
 use crate::common::{
-    NodeHarness, TEST_TIMEOUT,
+    NodeHarness,
     assertions::{assert_contains, assert_starts_with},
     bind_refusing_port, reserve_port,
     scripted::{by_localhost, length_prefixed},
     swarm::wait_for_listen_address,
+    test_timeout,
 };
 
 fn loopback(port: u16) -> Multiaddr {
@@ -37,7 +38,7 @@ fn new_swarm<B: NetworkBehaviour>(new_behaviour: impl FnOnce(&Keypair) -> B) -> 
         .expect("failed to build the TCP transport")
         .with_behaviour(new_behaviour)
         .expect("failed to build the behaviour")
-        .with_swarm_config(|config| config.with_idle_connection_timeout(TEST_TIMEOUT))
+        .with_swarm_config(|config| config.with_idle_connection_timeout(test_timeout()))
         .build()
 }
 
@@ -117,7 +118,7 @@ impl request_response::Codec for ShortCodec {
 }
 
 fn new_exchange(protocol: &'static str) -> request_response::Behaviour<ShortCodec> {
-    let config = request_response::Config::default().with_request_timeout(TEST_TIMEOUT);
+    let config = request_response::Config::default().with_request_timeout(test_timeout());
     request_response::Behaviour::new([(StreamProtocol::new(protocol), ProtocolSupport::Full)], config)
 }
 

@@ -27,7 +27,7 @@ use tokio::task::JoinHandle;
 
 use super::reasons::start_node_with_table;
 use crate::common::{
-    NodeHarness, TEST_TIMEOUT,
+    NodeHarness,
     assertions::assert_contains,
     bind_refusing_port, default_node_config,
     identity::new_identity,
@@ -37,6 +37,7 @@ use crate::common::{
         ScriptedPeer, by_localhost, encode_field, encode_message, encode_peer, return_peers,
     },
     swarm::wait_for_listen_address,
+    test_timeout,
     wait::wait_until_async,
 };
 
@@ -45,7 +46,7 @@ pub(super) fn loopback(port: u16) -> Multiaddr {
 }
 
 fn swarm_config() -> swarm::Config {
-    swarm::Config::with_tokio_executor().with_idle_connection_timeout(TEST_TIMEOUT)
+    swarm::Config::with_tokio_executor().with_idle_connection_timeout(test_timeout())
 }
 
 async fn stop(task: JoinHandle<()>) {

@@ -13,12 +13,13 @@ use libp2p::multiaddr::Protocol;
 
 use crate::{
     common::{
-        NodeHarness, TEST_TIMEOUT,
+        NodeHarness,
         assertions::assert_contains,
         bind_refusing_port,
         child::Process,
         key,
         process::{RunToEnd as _, combined_output, kadscope},
+        test_timeout,
         tools::node_js_command,
     },
     node::reasons::{OFFLINE_PEER, drain, failing_dial, spawn_tcp_server},
@@ -249,7 +250,7 @@ async fn http_path_is_requested() {
         });
         node.run_err(&format!("dial /ip4/127.0.0.1/tcp/{port}/ws/http-path/{path}/p2p/{OFFLINE_PEER}")).await;
         assert_eq!(
-            requests.recv_timeout(TEST_TIMEOUT).expect("the server was dialed").as_deref(),
+            requests.recv_timeout(test_timeout()).expect("the server was dialed").as_deref(),
             Some("GET /dht/node1 HTTP/1.1")
         );
     }

@@ -27,9 +27,8 @@ use super::{
     viewer::{OPEN_PEER_DETAILS, SocketClient, attach, spawn_swarm, swarm_with_identify},
 };
 use crate::common::{
-    TEST_TIMEOUT,
     process::{RunToEnd as _, clean_command},
-    temp_dir,
+    temp_dir, test_timeout,
     wait::within_deadline,
 };
 
@@ -234,7 +233,10 @@ fn wait_until_unlocked(path: &Path) {
         let result = flock(&file, FlockOperation::LockShared).and_then(|()| flock(&file, FlockOperation::Unlock));
         let _ = result_tx.send(result);
     });
-    result_rx.recv_timeout(TEST_TIMEOUT).expect("the recording is still locked").expect("failed to lock the recording");
+    result_rx
+        .recv_timeout(test_timeout())
+        .expect("the recording is still locked")
+        .expect("failed to lock the recording");
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -378,7 +380,7 @@ async fn value_found_before_attaching_is_not_reported_as_missing() {
     let (mut slow_peer, slow_address) = listening_swarm(|peer_id| kad_server(peer_id, default_config())).await;
     let (mut swarm, _) = listening_swarm(|peer_id| {
         let mut config = default_config();
-        config.set_substreams_timeout(TEST_TIMEOUT).set_query_timeout(TEST_TIMEOUT);
+        config.set_substreams_timeout(test_timeout()).set_query_timeout(test_timeout());
         let kad = kad::Behaviour::with_config(peer_id, MemoryStore::new(peer_id), config);
         Tap::new(kad).peer_id(peer_id).serve(&socket).expect("failed to serve")
     })

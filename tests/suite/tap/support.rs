@@ -23,7 +23,7 @@ use tokio::{
     time::timeout,
 };
 
-use crate::common::{TEST_TIMEOUT, swarm::wait_for_listen_address};
+use crate::common::{swarm::wait_for_listen_address, test_timeout};
 
 pub(super) type Kad = kad::Behaviour<MemoryStore>;
 
@@ -88,7 +88,7 @@ impl Program {
     pub(super) async fn query(&self, start: impl FnOnce(&mut Kad) -> kad::QueryId + Send + 'static) -> Vec<String> {
         let (reply, receiver) = oneshot::channel();
         self.commands.send(QueryCommand { start: Box::new(start), reply }).await.expect("the program has exited");
-        timeout(TEST_TIMEOUT, receiver).await.expect("the query timed out").expect("the program has exited")
+        timeout(test_timeout(), receiver).await.expect("the query timed out").expect("the program has exited")
     }
 
     /// Puts the [`greeting_record`] with a quorum of one.
@@ -104,7 +104,7 @@ impl Program {
     /// Stops the program. Its recording is complete when this returns.
     pub(super) async fn shut_down(self) {
         drop(self.commands);
-        timeout(TEST_TIMEOUT, self.task)
+        timeout(test_timeout(), self.task)
             .await
             .expect("the program did not exit in time")
             .expect("the program panicked");
@@ -183,7 +183,7 @@ pub(super) async fn listening_swarm_with_key<B: NetworkBehaviour>(
         .expect("failed to build the transport")
         .with_behaviour(|keypair| behaviour(keypair.public()))
         .expect("failed to build the behaviour")
-        .with_swarm_config(|config| config.with_idle_connection_timeout(TEST_TIMEOUT))
+        .with_swarm_config(|config| config.with_idle_connection_timeout(test_timeout()))
         .build();
 
     swarm.listen_on(multiaddr("/ip4/127.0.0.1/tcp/0")).expect("failed to listen");

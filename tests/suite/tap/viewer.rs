@@ -19,9 +19,9 @@ use tokio::task::JoinHandle;
 
 use super::support::{Program, kad_server, listening_swarm_with_key, parse_event};
 use crate::common::{
-    TEST_TIMEOUT,
     process::kadscope,
     terminal::{Terminal, pty_size},
+    test_timeout,
     wait::{Deadline, wait_until},
 };
 
@@ -47,7 +47,7 @@ pub(super) struct SocketClient {
 impl SocketClient {
     pub(super) fn connect(socket: &Path) -> Self {
         let stream = UnixStream::connect(socket).expect("failed to connect to the tap");
-        stream.set_read_timeout(Some(TEST_TIMEOUT)).expect("failed to set the read timeout");
+        stream.set_read_timeout(Some(test_timeout())).expect("failed to set the read timeout");
         Self { reader: BufReader::new(stream) }
     }
 

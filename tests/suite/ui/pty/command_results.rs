@@ -16,10 +16,10 @@ use super::{
     wait_for_file_text,
 };
 use crate::common::{
-    TEST_TIMEOUT,
     assertions::{assert_contains, assert_starts_with},
     process::{KADSCOPE_BIN, RunToEnd as _, collect_output, kadscope, stdout_text, wait_for_exit},
     terminal::Terminal,
+    test_timeout,
     wait::Deadline,
 };
 
@@ -84,7 +84,7 @@ fn random_lines(seed: u64) -> Vec<String> {
 /// Sends lines to a node, and checks that each gets an ID, starts under it, and has one result that fits the line.
 fn assert_each_line_gets_its_result(server: &Server, lines: &[String]) {
     let mut stream = UnixStream::connect(server.socket()).expect("failed to connect to the node");
-    stream.set_read_timeout(Some(TEST_TIMEOUT)).expect("failed to set the timeout");
+    stream.set_read_timeout(Some(test_timeout())).expect("failed to set the timeout");
     for line in lines {
         writeln!(stream, "{line}").expect("failed to send a line");
     }
