@@ -41,7 +41,7 @@ use super::{
     transport::{self, Diagnostics},
 };
 use crate::{
-    dht::{AgentQuirks, ChangeCause, Direction, Failure, Multiaddr, NodeEvent, PeerId},
+    dht::{AgentQuirks, ChangeCause, Direction, Failure, Multiaddr, NodeEvent, PeerId, Via, peer_id_from_address},
     event::CommandReply,
     format::Message,
 };
@@ -160,6 +160,10 @@ impl Peers {
         self.keep_if_wanted(ctx, peer);
         self.on_peer_responded(ctx, routing, peer);
 
+        // Only the user's addresses can lack a peer ID. One that has an ID was reported when it was dialed.
+        if endpoint.is_dialer() && peer_id_from_address(&address).is_none() {
+            ctx.emit(NodeEvent::PeerDiscovered { peer, via: Via::Dial, addresses: vec![address.clone()] });
+        }
         if is_first {
             let direction = if endpoint.is_dialer() { Direction::Out } else { Direction::In };
             self.connected.insert(peer, ConnectedPeer::new(direction, address.clone()));
