@@ -104,9 +104,11 @@ fn format_records(view: SessionView, node: Option<PeerId>) -> Result<String, Str
         && node != state.session.peer
     {
         let name = peer_name(demo, &node);
-        return Err(format!(
-            "records {name}: a script can list only the selected node's records; run `be {name}` first"
-        ));
+        let advice = match demo.index_of(&node) {
+            Some(_) => format!("run `be {name}` first"),
+            None => format!("to check one key on a real peer, use `ask {name} KEY`"),
+        };
+        return Err(format!("records {name}: a script can list only the selected node's records; {advice}"));
     }
 
     let RecordCounts { values, providers } = state.records.counts();

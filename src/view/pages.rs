@@ -26,6 +26,7 @@ use super::{
         line::{Part, part},
         names,
         page_writer::PageWriter,
+        prose::Prose,
         scroll::Scrolled,
         text,
     },
@@ -48,6 +49,11 @@ pub(super) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene, page: &Page) 
         Page::Query(query) => return query::draw(canvas, area, inside, scene, *query),
         Page::Records(peer) => match peer::state_of(scene, peer) {
             Some(state) => return records::draw_node_store(canvas, inside, &Scene { state, ..*scene }),
+            None if scene.demo.index_of(peer).is_none() => {
+                let advice =
+                    Prose::new("Only the records of a demo node can be listed. To check one key on this peer, type ");
+                writer.advice(scene, &advice.command(&format!("ask {} KEY", names::id(scene, peer))).text("."));
+            }
             None if scene.ui.is_replay() => {
                 writer.paragraph("A recording contains only the store of the selected node.");
             }
