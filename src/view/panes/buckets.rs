@@ -114,7 +114,7 @@ fn title(scene: &Scene, width: u16) -> Vec<Part> {
 }
 
 /// Explains the glyphs. `skipped` is the number of empty buckets for which there is no room.
-fn legend(scene: &Scene, skipped: usize) -> Legend {
+fn legend(scene: &Scene, skipped: usize, has_own_row: bool) -> Legend {
     let Scene { state, theme, .. } = *scene;
     let mut legend = Legend::default();
     if state.buckets.entry_count() == 0 || scene.hides.peer_counts {
@@ -132,7 +132,7 @@ fn legend(scene: &Scene, skipped: usize) -> Legend {
     for label in entries.iter().map(|entry| peer_status::StatusLabel::for_peer(scene, &entry.peer)) {
         legend.push(label.glyph, label.style, label.word);
     }
-    if key_bucket(scene).is_some() {
+    if key_bucket(scene).is_some_and(|cpl| cpl < state.bucket_count() || has_own_row) {
         legend.push("◆", theme.mark, "key");
     }
     if state.buckets.iter().any(|bucket| bucket.pending) {
@@ -170,7 +170,7 @@ fn key_bucket(scene: &Scene) -> Option<u16> {
         return None;
     }
     let lookup = scene.ui.followed_query(scene.state).and_then(Query::lookup)?;
-    Some(lookup.target.common_prefix(&scene.state.position)).filter(|cpl| *cpl < scene.state.bucket_count())
+    Some(lookup.target.common_prefix(&scene.state.position))
 }
 
 /// Draws one row per bucket. If the area is too low, this node's own row goes first, and then the empty buckets.
@@ -221,11 +221,12 @@ fn draw_table(canvas: &mut Canvas, area: Rect, scene: &Scene) -> (Legend, Overfl
         rest = below;
     }
 
+    let has_own_row = !rest.is_empty();
     let rest = canvas.write_above(rest, vec![own_line(scene, &layout, area.width)]);
     if let Some(note) = table_problem(scene) {
         note.draw(canvas, rest, scene, theme.active);
     }
-    let mut legend = legend(scene, skipped.len());
+    let mut legend = legend(scene, skipped.len(), has_own_row);
     if window.rows.iter().any(|cpl| layout.shows_free_slots(scene, *cpl)) && !scene.hides.peer_counts {
         legend.push("·", theme.frame, "free");
     }

@@ -200,16 +200,19 @@ pub(super) fn bucket_line(scene: &Scene, layout: &TableLayout, cpl: u16) -> Line
     line
 }
 
-/// Returns this node's own prefix, from which the prefixes of all buckets follow.
+/// Returns this node's own prefix, from which the prefixes of all buckets follow. The row also stands for the
+/// buckets below the last one that is listed.
 pub(super) fn own_line(scene: &Scene, layout: &TableLayout, width: u16) -> Line<'static> {
     let Scene { state, theme, .. } = *scene;
     let indent = if layout.prefix > 0 { layout.number + 2 } else { 1 };
-    let room = usize::from(width).saturating_sub(indent + "… @ you".chars().count());
+    let key_mark = if key_bucket(scene) >= Some(state.bucket_count()) { " ◆" } else { "" };
+    let room = usize::from(width).saturating_sub(indent + text::width("… @ you") + text::width(key_mark));
     let bit_count = layout.table.depth(scene).min(to_u16(room * 4 / 5));
     Line::from(vec![
         Span::raw(" ".repeat(indent)),
         Span::styled(bits::format_start(&state.position, bit_count, state.id_bits) + " ", theme.strong),
         Span::styled("@ you", theme.strong_accent),
+        Span::styled(key_mark, theme.mark),
     ])
 }
 
