@@ -5,7 +5,7 @@ use kadscope_tap::{Change, ChangeCause, RoutingChange};
 /// Describes a routing table change in one line.
 ///
 /// `peer` is the display name of the affected peer. `incumbent` names the bucket entry that was probed or evicted.
-/// `is_departure` says that the peer turned out to have left.
+/// `is_departure` says that the peer turned out to have left, or was removed for being unreachable.
 pub fn describe_routing_change(
     routing_change: &RoutingChange,
     peer: &str,
@@ -50,6 +50,7 @@ pub fn describe_routing_change(
         (Change::Removed, Some(ChangeCause::Forgotten)) => format!("- {peer} removed by `forget`"),
         (Change::Removed, Some(ChangeCause::Stopped)) => format!("- {peer} removed: no longer reachable"),
         (Change::Removed, _) => format!("- {peer} removed"),
+        (Change::Lost, _) if is_departure => format!("× {peer} unreachable"),
         (Change::Lost, _) => format!("× {peer} unreachable, but kept in bucket {cpl}"),
         (Change::Back, _) => format!("● {peer} reachable again in bucket {cpl}"),
         (Change::Updated, _) => format!("{peer} updated in bucket {cpl}"),

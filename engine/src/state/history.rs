@@ -69,6 +69,7 @@ impl State {
 
         let left = changes
             .iter()
+            .filter(|earlier| earlier.change.change == Change::Removed)
             .filter(|earlier| self.routing_changes.is_departure(now.before(earlier.ago), &earlier.change));
         let left = left.map(|earlier| LostPeer { ago: earlier.ago, peer: earlier.change.peer }).collect();
         let lost = self
@@ -121,7 +122,7 @@ impl State {
 
         for LostPeer { ago, peer } in &history.lost {
             if let Some(failure) = self.peers.get(peer).and_then(|peer| peer.last_failure.clone()) {
-                self.peers.on_dial_failed(*peer, failure, Some(now.before(*ago)));
+                self.peers.on_dial_failed(*peer, failure, true, now.before(*ago));
             }
         }
 

@@ -67,12 +67,15 @@ struct Classification {
     sort_key: SortKey,
     role: Role,
     is_hidden: bool,
+    is_silent: bool,
 }
 
 /// Running totals, so that drawing a frame does not have to visit every peer.
 #[derive(Clone, Debug, Default)]
 struct PeerCounts {
     connected: usize,
+    responsive: usize,
+    silent: usize,
     announced: usize,
     only_mentioned: usize,
     /// The number of peers in each [`Role`].
@@ -80,15 +83,21 @@ struct PeerCounts {
 }
 
 impl PeerCounts {
-    fn add(&mut self, Classification { sort_key, role, .. }: Classification) {
-        self.connected += usize::from(sort_key.status == PeerStatus::Connected);
+    fn add(&mut self, Classification { sort_key, role, is_silent, .. }: Classification) {
+        let is_connected = sort_key.status == PeerStatus::Connected;
+        self.connected += usize::from(is_connected);
+        self.responsive += usize::from(is_connected && !is_silent);
+        self.silent += usize::from(is_silent);
         self.announced += usize::from(sort_key.is_announced.0);
         self.only_mentioned += usize::from(sort_key.is_only_mentioned);
         self.by_role[role as usize] += 1;
     }
 
-    fn subtract(&mut self, Classification { sort_key, role, .. }: Classification) {
-        self.connected = self.connected.wrapping_sub(usize::from(sort_key.status == PeerStatus::Connected));
+    fn subtract(&mut self, Classification { sort_key, role, is_silent, .. }: Classification) {
+        let is_connected = sort_key.status == PeerStatus::Connected;
+        self.connected = self.connected.wrapping_sub(usize::from(is_connected));
+        self.responsive = self.responsive.wrapping_sub(usize::from(is_connected && !is_silent));
+        self.silent = self.silent.wrapping_sub(usize::from(is_silent));
         self.announced = self.announced.wrapping_sub(usize::from(sort_key.is_announced.0));
         self.only_mentioned = self.only_mentioned.wrapping_sub(usize::from(sort_key.is_only_mentioned));
         self.by_role[role as usize] = self.by_role[role as usize].wrapping_sub(1);
@@ -154,6 +163,16 @@ impl Peers {
 
     pub fn connected_count(&self) -> usize {
         self.counts.connected
+    }
+
+    /// Returns the number of peers that are connected and not silent.
+    pub fn responsive_count(&self) -> usize {
+        self.counts.responsive
+    }
+
+    /// Returns the number of [silent](Peer::is_silent) peers, including those whose connection has timed out.
+    pub fn silent_count(&self) -> usize {
+        self.counts.silent
     }
 
     /// Returns the number of peers with a valid mDNS announcement.
@@ -242,6 +261,7 @@ impl Peers {
             }
             if peer.status == PeerStatus::Unreachable && via != Via::Kad {
                 peer.status = PeerStatus::Known;
+                peer.failed_at = None;
             }
         })
     }
@@ -353,8 +373,9 @@ impl Peers {
     pub(super) fn on_disconnected(&mut self, id: PeerId, failure: Failure, now: Timestamp) -> bool {
         self.upsert(id, now, |peer| {
             peer.status = PeerStatus::Known;
+            // After any other close, this node no longer waits for anything from the peer.
+            peer.failed_at = (failure == Failure::TimedOut).then_some(now);
             peer.last_failure = Some(failure);
-            peer.last_seen = Some(now);
         })
     }
 
@@ -382,18 +403,39 @@ impl Peers {
         let connected: Vec<PeerId> =
             self.iter().filter(|peer| peer.status == PeerStatus::Connected).map(|peer| peer.id).collect();
         for id in connected {
-            self.update(id, |peer| peer.status = PeerStatus::Known);
+            self.update(id, |peer| {
+                peer.status = PeerStatus::Known;
+                peer.failed_at = None;
+            });
             self.remove_if_temporary(id);
         }
     }
 
-    /// Records a failed dial. `lost_at` is set if this failure makes the peer count as lost.
-    pub(super) fn on_dial_failed(&mut self, id: PeerId, failure: Failure, lost_at: Option<Timestamp>) -> bool {
+    /// Records that this node has given up waiting for a response, which makes a connected peer silent.
+    pub(super) fn on_no_response(&mut self, id: PeerId, now: Timestamp) {
+        self.update(id, |peer| {
+            if peer.status == PeerStatus::Connected {
+                peer.failed_at = Some(now);
+            }
+        });
+    }
+
+    /// Records that a peer has joined. Returns `false` if that was known.
+    pub(super) fn mark_as_joined(&mut self, id: PeerId) -> bool {
+        self.get(&id).is_some_and(|peer| !peer.has_joined) && self.update(id, |peer| peer.has_joined = true)
+    }
+
+    /// Records a failed dial. `is_lost` says whether this failure makes the peer count as lost.
+    pub(super) fn on_dial_failed(&mut self, id: PeerId, failure: Failure, is_lost: bool, at: Timestamp) -> bool {
         self.update(id, |peer| {
             if peer.status != PeerStatus::Connected {
                 peer.status = PeerStatus::Unreachable;
+                peer.failed_at = Some(at);
             }
-            peer.lost_at = lost_at.or(peer.lost_at);
+            if is_lost {
+                peer.lost_at = Some(at);
+                peer.has_joined = false;
+            }
             if !peer.has_left() {
                 peer.last_failure = Some(failure);
             }
@@ -453,7 +495,10 @@ impl Peers {
     /// Records the result of a ping. `rtt` is `None` if the peer did not respond.
     pub(super) fn on_ping(&mut self, id: PeerId, rtt: Option<Duration>, now: Timestamp) -> bool {
         self.update(id, |peer| match rtt {
-            None => peer.ping_failed_at = Some(now),
+            None => {
+                peer.ping_failed_at = Some(now);
+                peer.failed_at = Some(now);
+            }
             Some(rtt) => {
                 peer.rtt = Some(rtt);
                 peer.last_seen = Some(now);
@@ -473,10 +518,10 @@ impl Peers {
 
     /// Records that a peer has sent a Kademlia message.
     pub(super) fn on_message(&mut self, id: PeerId, now: Timestamp) -> bool {
-        let Some(peer) = self.by_id.get_mut(&id).filter(|peer| !peer.is_only_mentioned()) else {
+        let Some(peer) = self.by_id.get_mut(&id).filter(|peer| !peer.is_only_mentioned() && !peer.is_silent()) else {
             return self.on_contact(id, Via::Kad, now);
         };
-        // Neither change affects the display order, so the peer need not be reindexed.
+        // Neither change affects the display order or the counts, so the peer need not be reindexed.
         peer.last_seen = Some(now);
         peer.set_source_if_unknown(Via::Kad);
         true

@@ -5,6 +5,7 @@ pub mod lookup;
 pub mod providers;
 pub(super) mod query;
 pub mod score;
+pub mod target;
 pub(super) mod typed_keys;
 
 use std::{

@@ -3,7 +3,12 @@
 use std::{ops::RangeInclusive, time::Duration};
 
 use libp2p::multiaddr::Protocol;
-use ratatui::{layout::Rect, style::Style, text::Line, widgets::LineGauge};
+use ratatui::{
+    layout::Rect,
+    style::Style,
+    text::{Line, Span},
+    widgets::LineGauge,
+};
 
 use super::queries::{incoming, lone};
 use crate::{
@@ -16,7 +21,7 @@ use crate::{
             canvas::{Canvas, padded, split_top, to_u16},
             columns::{Column, Columns},
             frame::{self, Legend, Searched},
-            line::{Part, part},
+            line::{self, Part, part},
             names::{self, demo_name_width},
             peer_status::{self, StatusLabel, dialable_address},
             prose::Prose,
@@ -137,10 +142,16 @@ pub(crate) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene) {
 /// table has the usual ones.
 fn legend<'a>(scene: &Scene, width: u16, peers: impl Iterator<Item = &'a Peer>) -> Legend {
     let mut legend = Legend::default();
-    let connected = scene.state.peers.connected_count();
+    let connected = scene.state.peers.responsive_count();
+    let silent = scene.state.peers.silent_count();
     let kept_parts = title(scene).into_iter().filter(|part| part.priority <= CONNECTED_PRIORITY);
-    if connected > 0 && !frame::fits_title(width, kept_parts) {
-        legend.push("●", scene.theme.good, format!("{connected} connected"));
+    if !frame::fits_title(width, kept_parts) {
+        if connected > 0 {
+            legend.push("●", scene.theme.good, format!("{connected} connected"));
+        }
+        if silent > 0 {
+            legend.push("∅", scene.theme.active, format!("{silent} silent"));
+        }
     }
     for peer in peers {
         let label = StatusLabel::for_peer(scene, &peer.id);
@@ -172,13 +183,20 @@ fn title(scene: &Scene) -> Vec<Part> {
         title.push(part(1, format!("{}{qualifier}", peers.len()), theme.quiet));
     }
     if announced > 0 {
-        title.push(part(2, format!("{announced} by mDNS"), theme.quiet));
+        // That a peer is silent matters more than how it was found.
+        let priority = if peers.silent_count() > 0 { CONNECTED_PRIORITY + 1 } else { 2 };
+        title.push(part(priority, format!("{announced} by mDNS"), theme.quiet));
     }
     if state.firewall_diagnosis().is_some() {
         title.push(part(0, "firewall?", theme.bad));
     }
-    if peers.connected_count() > 0 {
-        title.push(part(CONNECTED_PRIORITY, format!("{} connected", peers.connected_count()), theme.good));
+    let counts = [(peers.responsive_count(), "connected", theme.good), (peers.silent_count(), "silent", theme.active)];
+    let counts = counts.into_iter().filter(|(count, ..)| *count > 0);
+    let counts: Vec<Part> = counts.map(|(count, word, style)| part(0, format!("{count} {word}"), style)).collect();
+    if !counts.is_empty() {
+        // The counts form one part, so that they move to the legend together.
+        let spans = line::fit(counts, &Span::styled(" · ", theme.quiet), u16::MAX.into()).spans;
+        title.push(Part { priority: CONNECTED_PRIORITY, spans });
     }
     if listed_count(scene) < peers.len() {
         title.push(part(1, format!("first {MAX_FILTERED_PEERS} sorted"), theme.active));

@@ -1,11 +1,23 @@
-//! Reports peers that become unreachable, and peers that come back.
+//! Reports peers that join, fall silent, become unreachable or come back.
 //!
 //! In a demo network, losses are only counted. Dozens of nodes come and go there, and the network view shows them.
 
+use std::time::Duration;
+
 use crate::{
-    dht::{Change, ChangeCause, Direction, Failure, Multiaddr, PeerId, RoutingChange, Timestamp},
-    state::{Lookup, PeerStatus, State, notices::NoticeKind, peers::LEFT},
+    dht::{
+        Change, ChangeCause, Direction, Failure, Multiaddr, PeerId, Phase, QueryId, RoutingChange, Rpc, RpcKind,
+        Timestamp, Via,
+    },
+    state::{
+        Lookup, PeerStatus, State,
+        notices::NoticeKind,
+        peers::{LEFT, is_goodbye},
+    },
 };
+
+/// A newcomer on the local network has announced and identified itself this soon after it has connected.
+const JOIN_TIME: Duration = Duration::from_secs(10);
 
 impl State {
     /// A peer that has said goodbye is lost at once, because it is no longer in the routing table and is not dialed.
@@ -30,7 +42,7 @@ impl State {
         let is_lost = self.is_loss(&peer, failure);
         // A firewall is reported only once, however many peers and dials it affects.
         let may_reveal_firewall = self.mdns.announcements.contains_key(&peer) && self.firewall_diagnosis().is_none();
-        let has_changed = self.peers.on_dial_failed(peer, failure.clone(), is_lost.then_some(now));
+        let has_changed = self.peers.on_dial_failed(peer, failure.clone(), is_lost, now);
 
         if may_reveal_firewall
             && self.reports_losses()
@@ -43,6 +55,9 @@ impl State {
             self.requests.activity.current_mut(now).peers_lost += 1;
             if self.reports_losses() {
                 self.peers.on_gone(peer, now);
+                if !is_goodbye(failure) {
+                    self.turnover.on_lost(peer, now);
+                }
                 let address = self.peers.get(&peer).and_then(|peer| peer.addresses.first().cloned());
                 self.notices.add(NoticeKind::PeersLost { peers: vec![(peer, address)], failure: failure.clone() }, now);
                 self.record_reachability_change(peer, Change::Lost, now);
@@ -67,16 +82,50 @@ impl State {
         if was_lost && self.reports_losses() {
             self.notices.add(NoticeKind::PeersReconnected { peers: vec![(peer, Some(shown_address))] }, now);
             self.record_reachability_change(peer, Change::Back, now);
+            if self.buckets.bucket_containing(&peer).is_some() {
+                self.report_join(peer, now);
+            }
         }
         has_changed
     }
 
     /// A peer has joined if it enters the routing table by coming to this node, instead of being found by a lookup.
     pub(in crate::state) fn detect_join(&mut self, change: &RoutingChange, now: Timestamp) {
-        let is_announced = self.mdns.announcements.contains_key(&change.peer);
-        let has_come = is_announced || change.cause == Some(ChangeCause::ItConnected);
-        if change.change == Change::Inserted && has_come && self.reports_losses() {
-            self.turnover.on_joined(change.peer, now);
+        let has_come = matches!(change.cause, Some(ChangeCause::ItConnected | ChangeCause::Announced));
+        if change.change == Change::Inserted && has_come {
+            self.report_join(change.peer, now);
+        }
+    }
+
+    /// A server on the local network has joined even if its bucket is full. Its announcement and its identify message
+    /// arrive in either order.
+    pub(in crate::state) fn detect_local_join(&mut self, id: PeerId, now: Timestamp) {
+        let Some(peer) = self.peers.get(&id).filter(|peer| peer.status == PeerStatus::Connected) else { return };
+        let is_new = peer.connected_at.is_some_and(|at| now.since(at) < JOIN_TIME);
+        if is_new && peer.is_server == Some(true) && peer.sources.contains(&Via::Mdns) {
+            self.report_join(id, now);
+        }
+    }
+
+    fn report_join(&mut self, peer: PeerId, now: Timestamp) {
+        if self.reports_losses() && self.peers.mark_as_joined(peer) {
+            self.turnover.on_joined(peer, now);
+        }
+    }
+
+    /// Makes a peer silent if a request to it has timed out, unless the lookup had already ended without it.
+    pub(in crate::state) fn detect_timeout(&mut self, rpc: &Rpc, now: Timestamp) {
+        let was_needed = !rpc.late || rpc.kind == RpcKind::PutValue;
+        if was_needed && matches!(rpc.phase, Phase::Failed { failure: Failure::TimedOut }) {
+            self.peers.on_no_response(rpc.peer, now);
+        }
+    }
+
+    /// Makes the peers silent that a finished query has waited for in vain. kad gives up on them without an event.
+    pub(in crate::state) fn detect_unreported_timeouts(&mut self, query: QueryId, now: Timestamp) {
+        let Some(lookup) = self.queries.get(query).and_then(|query| query.lookup()) else { return };
+        for peer in lookup.silent_peers(now) {
+            self.peers.on_no_response(peer.id, now);
         }
     }
 

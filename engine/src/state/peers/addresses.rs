@@ -3,7 +3,7 @@
 use std::collections::VecDeque;
 
 use crate::{
-    dht::{Multiaddr, PeerId, Way},
+    dht::{Direction, Multiaddr, PeerId, Way},
     event::{AddressReport, DialStatus, MAX_PEER_ADDRESSES},
     state::{HashMap, State},
 };
@@ -31,7 +31,7 @@ impl AddressLog {
     }
 
     /// Adds addresses and results. A less informative result does not replace an earlier one.
-    pub(in crate::state) fn merge(&mut self, peer: PeerId, reports: &[AddressReport]) -> bool {
+    fn merge(&mut self, peer: PeerId, reports: &[AddressReport]) -> bool {
         if reports.is_empty() {
             return false;
         }
@@ -99,6 +99,18 @@ fn is_less_informative(later: DialStatus, earlier: DialStatus) -> bool {
 }
 
 impl State {
+    /// Adds reports about a peer's addresses. This node may have dialed the peer before any response returned it.
+    pub(in crate::state) fn add_address_reports(&mut self, id: PeerId, reports: &[AddressReport]) -> bool {
+        if self.address_log.get(&id).is_empty()
+            && let Some(peer) =
+                self.peers.get(&id).filter(|peer| peer.direction == Some(Direction::Out) && !peer.is_gone())
+            && let Some(dialed) = peer.addresses.first()
+        {
+            self.address_log.merge(id, &[AddressReport::new(dialed.clone(), DialStatus::Reached)]);
+        }
+        self.address_log.merge(id, reports)
+    }
+
     /// Returns every known address of a peer: those from its connections and its own reports, then those from responses.
     pub fn all_addresses(&self, peer: &PeerId) -> Vec<Multiaddr> {
         let mut addresses = self.peers.get(peer).map(|peer| peer.addresses.clone()).unwrap_or_default();

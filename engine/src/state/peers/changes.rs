@@ -23,7 +23,7 @@ const MAX_CHANGES: usize = 1_000;
 pub struct RoutingChangeLog {
     /// The changes, oldest first.
     entries: VecDeque<(Timestamp, RoutingChange)>,
-    /// The removals that have turned out to be goodbyes, by their time and peer.
+    /// The changes that have turned out to be [departures](Self::is_departure), by their time and peer.
     departures: VecDeque<(Timestamp, PeerId)>,
     /// The number of older changes that have been evicted.
     pub evicted_count: u64,
@@ -34,6 +34,9 @@ impl RoutingChangeLog {
         if change.change == Change::Updated {
             return;
         }
+        if change.cause == Some(ChangeCause::Stopped) {
+            self.mark_departure(change.peer, |latest| latest.change == Change::Lost);
+        }
         let evicted = push_bounded(&mut self.entries, (now, *change), MAX_CHANGES);
         if evicted.is_some() {
             self.evicted_count += 1;
@@ -42,16 +45,22 @@ impl RoutingChangeLog {
 
     /// Handles a peer that has disconnected after a goodbye, which until then looked like a switch to client mode.
     pub(in crate::state) fn on_left(&mut self, peer: PeerId) {
+        self.mark_departure(peer, |latest| latest.cause == Some(ChangeCause::NoServer));
+    }
+
+    /// Marks the latest change of a peer as its departure, if that change is of the expected kind.
+    fn mark_departure(&mut self, peer: PeerId, is_expected: fn(&RoutingChange) -> bool) {
         if let Some((at, change)) = self.entries.iter().rfind(|(_, change)| change.peer == peer)
-            && change.cause == Some(ChangeCause::NoServer)
+            && is_expected(change)
         {
             push_bounded(&mut self.departures, (*at, peer), MAX_CHANGES);
         }
     }
 
-    /// Returns whether a peer was removed at that time because it left.
+    /// Returns whether a removal has turned out to be a goodbye, or a loss has led to the peer's removal.
     pub fn is_departure(&self, at: Timestamp, change: &RoutingChange) -> bool {
-        change.cause == Some(ChangeCause::NoServer) && self.departures.contains(&(at, change.peer))
+        let can_be_departure = change.cause == Some(ChangeCause::NoServer) || change.change == Change::Lost;
+        can_be_departure && self.departures.contains(&(at, change.peer))
     }
 
     pub(in crate::state) fn retain(&mut self, keep: impl Fn(Timestamp, &RoutingChange) -> bool) {

@@ -110,6 +110,10 @@ pub struct Peer {
     pub(super) stopped_serving_at: Option<Timestamp>,
     /// When the peer last failed to respond to a ping.
     pub ping_failed_at: Option<Timestamp>,
+    /// When this node last gave up waiting for the peer, or failed to dial it.
+    pub(super) failed_at: Option<Timestamp>,
+    /// Whether the peer's arrival has been noticed. This is reset when the peer is gone.
+    pub(super) has_joined: bool,
     /// When the peer last sent anything, or `None` if it is only known from referrals.
     pub last_seen: Option<Timestamp>,
     /// When the peer was discovered.
@@ -150,6 +154,8 @@ impl Peer {
             identified_at: None,
             stopped_serving_at: None,
             ping_failed_at: None,
+            failed_at: None,
+            has_joined: false,
             last_seen: None,
             discovered_at: now,
             last_failure: None,
@@ -175,7 +181,7 @@ impl Peer {
             Some(false) if self.is_foreign_server => Role::ForeignServer,
             Some(false) => Role::Client,
         };
-        Classification { sort_key: self.sort_key(), role, is_hidden: self.is_hidden() }
+        Classification { sort_key: self.sort_key(), role, is_hidden: self.is_hidden(), is_silent: self.is_silent() }
     }
 
     pub(super) fn set_source_if_unknown(&mut self, via: Via) {
@@ -236,13 +242,25 @@ impl Peer {
         self.status != PeerStatus::Connected && self.last_failure.as_ref().is_some_and(is_goodbye)
     }
 
-    /// Returns whether the peer has left, cannot be dialed, or has stopped responding.
+    /// Returns whether the peer has left, cannot be dialed, or no longer responds to pings.
     pub fn is_gone(&self) -> bool {
-        self.status == PeerStatus::Unreachable || self.has_left() || self.is_silent()
+        self.status == PeerStatus::Unreachable || self.has_left() || self.misses_pings()
+    }
+
+    /// Returns whether the peer has sent nothing since this node gave up waiting for it, but is not lost yet.
+    ///
+    /// A second's delay can be enough for that, so a silent peer need not be [gone](Self::is_gone).
+    pub fn is_silent(&self) -> bool {
+        self.status != PeerStatus::Unreachable && self.failed_at > self.last_seen
+    }
+
+    /// Returns whether this node has heard from the peer after `time`, or has tried in vain to reach it.
+    pub fn has_news_since(&self, time: Timestamp) -> bool {
+        self.last_seen.max(self.failed_at) > Some(time)
     }
 
     /// Returns whether the peer is connected but has sent nothing since it failed to respond to a ping.
-    pub fn is_silent(&self) -> bool {
+    pub(in crate::state) fn misses_pings(&self) -> bool {
         let Some(ping_failed_at) = self.ping_failed_at else { return false };
         self.status == PeerStatus::Connected && self.last_seen.is_none_or(|last_seen| last_seen < ping_failed_at)
     }
@@ -311,19 +329,19 @@ mod tests {
     }
 
     #[test]
-    fn connected_peer_is_silent_after_unanswered_ping() {
+    fn connected_peer_is_gone_after_unanswered_ping() {
         let at = |seconds| Timestamp::from(Duration::from_secs(seconds));
         let mut peer = Peer::new(PeerId::random(), &Position::from_preimage(b"us"), at(0));
         peer.status = PeerStatus::Connected;
         peer.last_seen = Some(at(1));
         peer.ping_failed_at = Some(at(20));
-        assert!(peer.is_silent());
+        assert!(peer.is_gone());
 
         peer.last_seen = Some(at(21));
-        assert!(!peer.is_silent(), "the peer has responded since");
+        assert!(!peer.is_gone(), "the peer has responded since");
 
         peer.ping_failed_at = Some(at(40));
         peer.status = PeerStatus::Known;
-        assert!(!peer.is_silent(), "a disconnected peer is not awaited");
+        assert!(!peer.is_gone(), "a disconnected peer is not awaited");
     }
 }

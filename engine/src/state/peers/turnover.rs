@@ -16,6 +16,7 @@ const HANDOVER_GAP: Duration = Duration::from_secs(5);
 pub enum TurnoverKind {
     Joined,
     Left,
+    Lost,
     Handover { direction: Direction, count: usize },
 }
 
@@ -49,6 +50,13 @@ impl TurnoverLog {
 
     pub(in crate::state) fn on_left(&mut self, peer: PeerId, now: Timestamp) {
         self.push(peer, TurnoverKind::Left, now);
+    }
+
+    pub(in crate::state) fn on_lost(&mut self, peer: PeerId, now: Timestamp) {
+        // A snapshot repeats earlier losses.
+        if now > self.observed_since {
+            self.push(peer, TurnoverKind::Lost, now);
+        }
     }
 
     pub(in crate::state) fn forget_visit(&mut self, peer: PeerId) {

@@ -39,7 +39,7 @@ impl Presence {
 
     fn from_connection(peer: &Peer) -> Self {
         match peer.status {
-            PeerStatus::Connected if peer.is_silent() => Self::Silent,
+            PeerStatus::Connected if peer.misses_pings() => Self::Silent,
             PeerStatus::Connected => Self::Present,
             PeerStatus::Unreachable if peer.last_failure.as_ref().is_some_and(Failure::was_tried) => Self::Unreachable,
             PeerStatus::Unreachable | PeerStatus::Known => Self::Unknown,

@@ -6,7 +6,10 @@ use std::{
     time::{Duration, SystemTime},
 };
 
-use super::lookup::{LookupCounts, LookupEnd, LookupPeer, RuleViolation};
+use super::{
+    lookup::{LookupCounts, LookupEnd, LookupPeer, RuleViolation},
+    target::TargetStatus,
+};
 use crate::{
     dht::{
         Cause, Failure, Key, Kind, Outcome, PeerId, Phase, QueryCall, QueryId, QueryReturn, RegionPutSummary, Rpc,
@@ -68,6 +71,8 @@ pub struct Query {
     pub key: Key,
     /// The peer that the query looks for, if the key is known to be a peer ID.
     pub target_peer: Option<PeerId>,
+    /// What was known about that peer when the query finished.
+    pub target_status: Option<TargetStatus>,
     /// The network's IDs, if they were chosen.
     pub ids: Option<IdSpace>,
     pub cause: Cause,
@@ -156,6 +161,7 @@ impl Query {
             kind,
             key,
             target_peer: None,
+            target_status: None,
             ids: None,
             cause,
             is_upkeep: false,
@@ -199,6 +205,12 @@ impl Query {
     /// Returns the running lookup, or the most recent one if none is running.
     pub fn lookup(&self) -> Option<&Lookup> {
         self.lookups.last()
+    }
+
+    /// Returns what is now known about the peer that the query looks for, unless the target is a key or this node.
+    pub(in crate::state) fn judge_target(&self, peers: &Peers) -> Option<TargetStatus> {
+        let target = self.target_peer.filter(|peer| *peer != peers.local_peer())?;
+        Some(TargetStatus::new(&target, self.lookup()?, peers))
     }
 
     /// Returns the peers of all of the query's lookups.

@@ -9,7 +9,10 @@ mod tests;
 
 pub use sightings::Sightings;
 
-use std::{borrow::Cow, collections::BTreeMap};
+use std::{
+    borrow::Cow,
+    collections::{BTreeMap, BTreeSet},
+};
 
 use super::RecordEntry;
 use crate::{
@@ -104,6 +107,8 @@ pub struct Holders {
     pub own: Option<Holding>,
     /// The peers of which anything is known.
     pub peers: BTreeMap<PeerId, NodeHolding>,
+    /// Those of them that had the record when they were last checked.
+    seen_with_record: BTreeSet<PeerId>,
 }
 
 impl Holders {
@@ -124,7 +129,8 @@ impl Holders {
     }
 
     fn unexpired_count(&self) -> usize {
-        self.peers_with(Holding::Copy).chain(self.peers_with(Holding::Unchecked)).count()
+        let unchecked_copies = self.peers_with(Holding::Unchecked).filter(|peer| self.seen_with_record.contains(peer));
+        self.peers_with(Holding::Copy).chain(unchecked_copies).count()
     }
 
     pub fn are_all_expired(&self) -> bool {
@@ -156,6 +162,12 @@ impl State {
             evidence: Evidence::None,
             own: self.own_holding(subject, &log, now),
             peers: log.peers.iter().map(judge).collect(),
+            seen_with_record: log
+                .peers
+                .iter()
+                .filter(|(_, sighting)| sighting.had_record)
+                .map(|(peer, _)| *peer)
+                .collect(),
         };
         let seen_at = |peer: &PeerId| log.peers[peer].at;
         holders.evidence = match holders.peers_with(Holding::Copy).map(seen_at).min() {
@@ -170,6 +182,27 @@ impl State {
         }
         self.apply_ground_truth(subject, &mut holders, demo);
         holders
+    }
+
+    /// Returns the k closest of `servers`, which ought to hold a record, closest first.
+    ///
+    /// This node competes for a place if it holds the record for someone else, and not every node can have a place. A
+    /// publisher does not, because it sends its record to k others.
+    pub fn expected_holders(&self, subject: Subject, mut servers: Vec<PeerId>) -> Vec<PeerId> {
+        servers.sort_unstable();
+        servers.dedup();
+        let records =
+            || self.records.with_key(subject.key).filter(|record| Subject::from(*record).kind == subject.kind);
+        let is_held_for_peer = records().next().is_some() && !records().any(|record| record.is_own(&self.session.peer));
+        // An only peer keeps its place, even if k is 1.
+        if is_held_for_peer && servers.len() >= self.session.k.max(2) {
+            servers.push(self.session.peer);
+        }
+
+        let position = subject.key.position();
+        servers.sort_by_cached_key(|peer| self.peers.position(peer).distance(&position));
+        servers.truncate(self.session.k);
+        servers
     }
 
     fn own_holding(&self, subject: Subject, log: &RecordLog, now: Timestamp) -> Option<Holding> {

@@ -190,7 +190,9 @@ pub(super) fn explain_delay(scene: &Scene, lookup: &Lookup) -> Option<String> {
         let end = longest.completed_at.or(lookup.ended)?.min(lookup.ended?);
         let waited = text::format_short_duration(end.since(longest.requested_at?).min(PEER_TIMEOUT));
         format!("It waited {waited} for {names}, which did not respond in time.")
+    } else if peers.iter().filter_map(|peer| lookup.peer(peer)).all(LookupPeer::has_responded_late) {
+        format!("It did not wait for {names}, which {} too slow.", inflect(peers.len(), "was", "were"))
     } else {
-        format!("It did not wait for {names}, which {} slow.", inflect(peers.len(), "was", "were"))
+        format!("It went on without {names}, which did not respond in time.")
     })
 }

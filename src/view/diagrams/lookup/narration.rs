@@ -26,6 +26,7 @@ use kadscope_engine::{
         queries::{
             lookup::{LookupEnd, PeerStage, StepReason},
             providers::Presence,
+            target::TargetStatus,
         },
     },
 };
@@ -250,8 +251,17 @@ fn stored_value(scene: &Scene, query: &Query, lookup: &Lookup) -> String {
 }
 
 fn found_closest(scene: &Scene, query: &Query, lookup: &Lookup) -> String {
-    if let Some(peer) = query.target_peer.filter(|peer| lookup.peer(peer).is_some()) {
-        return format!("Found {}.", names::short(scene, &peer));
+    if let Some((peer, status)) = query.target_peer.zip(query.target_status) {
+        let name = names::short(scene, &peer);
+        return match status {
+            TargetStatus::Found => format!("Found {name}."),
+            TargetStatus::Client => format!("Found {name}, which is a DHT client."),
+            TargetStatus::Unresponsive if lookup.peer(&peer).is_some_and(|peer| peer.requested_at.is_none()) => {
+                format!("{name} is known, but was not queried.")
+            }
+            TargetStatus::Unresponsive => format!("{name} is known, but did not respond."),
+            TargetStatus::NotFound => format!("{name} was not found in any response."),
+        };
     }
     let closest: Vec<PeerId> = lookup.closest_responders().map(|peer| peer.id).collect();
     match closest.len() {

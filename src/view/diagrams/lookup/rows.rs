@@ -290,9 +290,14 @@ impl PeerRow<'_> {
         let is_unqueried = self.peer.is_some_and(|peer| peer.stage == PeerStage::Discovered);
         match self.status.mark {
             Mark::Unused if is_unqueried && is_guessed => Importance::Concealed,
-            Mark::Holder | Mark::Sent | Mark::FormerHolder | Mark::OtherValue | Mark::Next | Mark::Waiting => {
-                Importance::Notable
-            }
+            Mark::Holder
+            | Mark::Sent
+            | Mark::FormerHolder
+            | Mark::OtherValue
+            | Mark::Next
+            | Mark::Waiting
+            | Mark::Silent
+            | Mark::TooSlow => Importance::Notable,
             Mark::Failed | Mark::Lost if self.is_below_divider => Importance::Notable,
             _ if self.rank.is_some() => Importance::Closest,
             Mark::Unused if is_unqueried => Importance::Unqueried,

@@ -17,7 +17,7 @@ use kadscope_engine::{
     dht::{Failure, Kind, PeerId},
     event::{RecordKind, StoreCheck},
     state::{
-        FoundValue, Lookup, Query,
+        FoundValue, Lookup, PeerStatus, Query,
         demo::NodeRole,
         queries::lookup::{LookupEnd, LookupPeer, PeerStage, StoreStatus},
         records::{
@@ -38,6 +38,10 @@ pub(crate) enum Mark {
     Unused,
     Next,
     Waiting,
+    /// The lookup ended without the peer, which has sent nothing since.
+    Silent,
+    /// The lookup ended without the peer, whose response came later.
+    TooSlow,
     Responded,
     Holder,
     Sent,
@@ -62,7 +66,8 @@ impl Mark {
         match self {
             Self::Unused | Self::CrowdedOut => "·",
             Self::Next => "▸",
-            Self::Waiting => "◐",
+            Self::Waiting | Self::TooSlow => "◐",
+            Self::Silent => "∅",
             Self::Responded | Self::FormerHolder => "●",
             Self::Holder => "■",
             Self::Sent => "▣",
@@ -85,7 +90,7 @@ impl Mark {
     pub(super) fn style(self, theme: &Theme) -> Style {
         match self {
             Self::Unused => theme.quiet,
-            Self::Next | Self::Waiting | Self::CrowdedOut => theme.active,
+            Self::Next | Self::Waiting | Self::Silent | Self::TooSlow | Self::CrowdedOut => theme.active,
             Self::Responded | Self::FormerHolder | Self::Right => theme.good,
             Self::Holder | Self::Sent | Self::Missed => theme.mark,
             Self::OtherValue | Self::Failed | Self::Lost | Self::Liar | Self::Sybil | Self::Wrong => theme.bad,
@@ -126,7 +131,7 @@ impl Status {
             PeerStage::Failed if !peer.is_late => Self::for_failure(scene, peer),
             // What happens after the end of the lookup does not change what the lookup saw.
             _ if lookup.is_silent(peer, scene.now) => Self::new(Mark::Failed, "timed out"),
-            _ if scene.state.slow_peers(lookup).contains(&peer.id) => Self::new(Mark::Waiting, "too slow"),
+            _ if scene.state.slow_peers(lookup).contains(&peer.id) => Self::for_left_behind(scene, peer),
             _ if lookup.left_behind.contains(&peer.id) => Self::new(Mark::Failed, "left"),
             _ if !is_over && waited > 0 => Self::new(Mark::Waiting, format!("waiting {waited} s")),
             PeerStage::Dialing if !is_over => Self::new(Mark::Waiting, "connecting"),
@@ -135,6 +140,21 @@ impl Status {
                 Self::new(Mark::Unused, NOT_NEEDED)
             }
             _ => Self::new(Mark::Unused, "abandoned"),
+        }
+    }
+
+    /// Returns the status of a peer that the lookup did not wait for. It is silent only until it is heard from or lost.
+    fn for_left_behind(scene: &Scene, peer: &LookupPeer) -> Self {
+        let known = scene.state.peers.get(&peer.id);
+        let is_lost = known.is_some_and(|known| known.status == PeerStatus::Unreachable);
+        let was_heard = known.is_some_and(|known| known.last_seen > peer.requested_at && !known.is_silent());
+        let has_connected_late = peer.was_only_dialed() && was_heard;
+        if peer.has_responded_late() || has_connected_late {
+            Self::new(Mark::TooSlow, "too slow")
+        } else if is_lost || was_heard {
+            Self::new(Mark::Failed, "no response")
+        } else {
+            Self::new(Mark::Silent, "silent")
         }
     }
 
@@ -274,9 +294,13 @@ fn held_provider_record(scene: &Scene, query: &Query, provider: PeerId) -> bool 
 fn store_status(query: &Query, peer: &LookupPeer) -> Option<Status> {
     // Asking a peer what it holds is more reliable than its acknowledgment.
     let check = query.store_checks.as_ref().and_then(|checks| checks.get(&peer.id));
+    let may_have_arrived = matches!(peer.failure, Some(Failure::TimedOut | Failure::Closed | Failure::ClosedThere));
     let (mark, words) = match (check, peer.store_status) {
         (Some(StoreCheck::Same), _) => (Mark::Holder, "stored it"),
         (Some(StoreCheck::Different), _) => (Mark::OtherValue, "other value"),
+        (None | Some(StoreCheck::Unknown), Some(StoreStatus::Failed)) if may_have_arrived => {
+            (Mark::Unused, "unconfirmed")
+        }
         (Some(StoreCheck::Missing), _) | (_, Some(StoreStatus::Failed | StoreStatus::NotSent)) => {
             (Mark::Failed, "not stored")
         }

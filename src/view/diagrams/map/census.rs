@@ -22,7 +22,7 @@ use kadscope_engine::{
     format::pluralize,
     state::{
         Peer,
-        crawl::{Crawl, Reachability},
+        crawl::{Crawl, CrawledPeer, Reachability},
         demo::{DistanceOrder, LifecycleState, NodeRole},
         peers::MAX_FILTERED_PEERS,
     },
@@ -66,7 +66,22 @@ struct Member<'a> {
     peer: &'a PeerId,
     position: &'a Position,
     fault: Option<Mark>,
-    is_client: bool,
+    /// Whether the peer is a server that is not gone.
+    can_store: bool,
+}
+
+impl<'a> From<&'a Peer> for Member<'a> {
+    fn from(peer: &'a Peer) -> Self {
+        let can_store = peer.is_server != Some(false) && !peer.is_gone();
+        Self { peer: &peer.id, position: &peer.position, fault: Mark::for_peer_fault(peer), can_store }
+    }
+}
+
+impl<'a> From<&'a CrawledPeer> for Member<'a> {
+    fn from(crawled: &'a CrawledPeer) -> Self {
+        let fault = crawl_fault(crawled.reachability);
+        Self { peer: &crawled.peer, position: &crawled.position, fault, can_store: fault.is_none() }
+    }
 }
 
 /// A tree under construction.
@@ -80,6 +95,8 @@ pub(super) struct Census<'a> {
     own_side: Option<u32>,
     /// The known peers that were counted. Walking all of a long list would slow every frame down.
     counted_peers: HashSet<Position>,
+    /// The peers whose fault differs from what the crawl found, according to later news.
+    changed_since_crawl: BTreeMap<PeerId, &'a Peer>,
     closest_servers: Shortlist,
     closest_members: Shortlist,
     /// The number of marked peers that the source does not have.
@@ -106,6 +123,7 @@ impl<'a> Census<'a> {
             tree: Tree { id_bits: state.id_bits, hides_counts, hides_nodes, ..Tree::new(center, position) },
             own_side: own_index.map(|index| demo.nodes[index].partition),
             counted_peers: HashSet::new(),
+            changed_since_crawl: BTreeMap::new(),
             closest_servers: Shortlist::default(),
             closest_members: Shortlist::default(),
             added_count: 0,
@@ -115,22 +133,12 @@ impl<'a> Census<'a> {
                 census.count_demo_nodes();
                 census.count_running_faults();
             }
-            Source::Crawl(crawl) => census.count_members(crawl.peers.iter().map(|crawled| Member {
-                peer: &crawled.peer,
-                position: &crawled.position,
-                fault: crawl_fault(crawled.reachability),
-                is_client: false,
-            })),
+            Source::Crawl(crawl) => census.count_crawled_peers(crawl),
             Source::KnownPeers => {
                 let peers: Vec<_> =
                     state.peers.filter_candidates().filter(|peer| !peer.is_temporary() && !is_left_out(peer)).collect();
                 census.counted_peers = peers.iter().map(|peer| peer.position).collect();
-                census.count_members(peers.into_iter().map(|peer| Member {
-                    peer: &peer.id,
-                    position: &peer.position,
-                    fault: Mark::for_peer_fault(peer),
-                    is_client: peer.is_server == Some(false),
-                }));
+                census.count_members(peers.into_iter().map(Member::from));
             }
             Source::None => {}
         }
@@ -182,6 +190,21 @@ impl<'a> Census<'a> {
         }
     }
 
+    /// Counts the peers of a crawl. What this node has learned about a peer since then wins.
+    fn count_crawled_peers(&mut self, crawl: &'a Crawl) {
+        let has_changed = |peer: &&Peer| {
+            crawl.finished.as_ref().is_some_and(|(end, _)| peer.has_news_since(*end))
+                && crawl
+                    .get(&peer.id)
+                    .is_some_and(|crawled| crawl_fault(crawled.reachability) != Mark::for_peer_fault(peer))
+        };
+        let known = self.scene.state.peers.including_hidden().take(MAX_FILTERED_PEERS);
+        let changed: BTreeMap<PeerId, &Peer> = known.filter(has_changed).map(|peer| (peer.id, peer)).collect();
+        let unchanged = crawl.peers.iter().filter(|crawled| !changed.contains_key(&crawled.peer));
+        self.count_members(unchanged.map(Member::from).chain(changed.values().copied().map(Member::from)));
+        self.changed_since_crawl = changed;
+    }
+
     /// Finds the counts and the closest peers in a single pass, because a crawl can have 100,000 peers.
     fn count_members(&mut self, members: impl Iterator<Item = Member<'a>>) {
         let mut closest_by_level: Vec<Option<Distance>> = vec![None; usize::from(KEY_BITS) + 1];
@@ -199,7 +222,8 @@ impl<'a> Census<'a> {
             }
             if let Some(fault) = member.fault {
                 *level.tallies.entry(fault).or_default() += 1;
-            } else if !member.is_client {
+            }
+            if member.can_store {
                 self.closest_servers.offer(distance, member.peer, k);
             }
             self.closest_members.offer(distance, member.peer, MAX_LISTED_NODES + 1);
@@ -226,8 +250,10 @@ impl<'a> Census<'a> {
         let Scene { state, demo, .. } = *self.scene;
         match self.source {
             Source::Demo => Mark::for_demo_fault(&demo.nodes[demo.index_at(position)?], self.own_side),
-            Source::Crawl(crawl) => crawl_fault(crawl.get(peer)?.reachability),
-            Source::KnownPeers | Source::None => Mark::for_peer_fault(state.peers.get(peer)?),
+            Source::Crawl(crawl) if !self.changed_since_crawl.contains_key(peer) => {
+                crawl_fault(crawl.get(peer)?.reachability)
+            }
+            Source::Crawl(_) | Source::KnownPeers | Source::None => Mark::for_peer_fault(state.peers.get(peer)?),
         }
     }
 

@@ -39,7 +39,7 @@ impl<'a> Copies<'a> {
     pub(super) fn new(scene: &'a Scene<'a>, target: &'a SortTarget, census: &Census, query: Option<&Query>) -> Self {
         let Scene { state, demo, .. } = *scene;
         let is_storing = query.is_some_and(|query| query.kind.stores() && query.finished.is_none());
-        let Holders { evidence, own, peers } = if scene.hides.holders {
+        let Holders { evidence, own, peers, .. } = if scene.hides.holders {
             Holders::default()
         } else {
             scene.holders(Subject::new(target.kind, &target.key))
@@ -77,12 +77,16 @@ impl<'a> Copies<'a> {
             query.into_iter().flat_map(Query::lookup_peers).filter(|peer| peer.stage == PeerStage::Responded);
         let mut peers: Vec<PeerId> = census.closest_servers().chain(responders.map(|peer| peer.id)).collect();
         peers.extend(self.holdings.keys().filter(|peer| **peer != state.session.peer));
-        peers.retain(|peer| census.fault(peer).is_none() && progress(peer) != Some(PeerStage::Failed));
-        peers.retain(|id| state.peers.get(id).is_none_or(|peer| !peer.is_hidden()));
-        peers.sort_by_cached_key(|peer| state.peers.position(peer).distance(&self.target.position));
-        peers.dedup();
-        peers.truncate(state.session.k);
-        peers
+        peers.retain(|peer| progress(peer) != Some(PeerStage::Failed));
+        peers.retain(|id| {
+            state.peers.get(id).is_none_or(|peer| !peer.is_gone() && !peer.is_foreign_server && !peer.is_hidden())
+        });
+        state.expected_holders(Subject::new(self.target.kind, &self.target.key), peers)
+    }
+
+    /// Returns whether this node is one of the closest on a real network, where they are usually all peers.
+    fn includes_this_real_node(&self) -> bool {
+        !self.scene.demo.exists() && self.closest.contains(&self.scene.state.session.peer)
     }
 
     pub(super) fn closest(&self) -> &[PeerId] {
@@ -301,14 +305,16 @@ impl<'a> Copies<'a> {
         (!newcomers.is_empty()).then(|| format!("{} joined later.", names::in_sentence(self.scene, &newcomers)))
     }
 
-    fn describe_spread(&self, subject: &str, closer_faults: &[Mark]) -> String {
-        let Scene { state, demo, now, .. } = *self.scene;
+    /// Returns a phrase for the closest nodes that have a copy, such as "3 of its 4 closest running nodes".
+    fn describe_closest_holders(&self, closer_faults: &[Mark]) -> String {
+        let Scene { state, demo, .. } = *self.scene;
         let total = self.closest.len();
         let held = self.count_closest(|peer| self.has_copy(peer));
         let is_short = self.is_expected() && self.closest.iter().all(|peer| self.is_checked(peer));
-        let noun = format!("closest{} {}", self.qualifier(closer_faults), if demo.exists() { "node" } else { "peer" });
-        let closest = match held {
-            3.. if held == state.peers.len() && !demo.exists() => format!("all {total} known peers"),
+        let are_peers = !demo.exists() && !self.includes_this_real_node();
+        let noun = format!("closest{} {}", self.qualifier(closer_faults), if are_peers { "peer" } else { "node" });
+        let phrase = match held {
+            3.. if held == state.peers.len() && are_peers => format!("all {total} known peers"),
             1 if total == 1 => format!("its {noun}"),
             0 => format!("none of its {}", pluralize(total, &noun)),
             2 if total == 2 => format!("both of its {noun}s"),
@@ -316,7 +322,17 @@ impl<'a> Copies<'a> {
             _ if is_short => format!("only {held} of its {total} {noun}s"),
             _ => format!("{held} of its {total} {noun}s"),
         };
+        match (self.includes_this_real_node() && self.has_own_copy(), held) {
+            (false, _) => phrase,
+            (true, 1) => format!("{phrase}, namely this one"),
+            (true, _) => format!("{phrase}, including this one"),
+        }
+    }
 
+    fn describe_spread(&self, subject: &str, closer_faults: &[Mark]) -> String {
+        let Scene { state, now, .. } = *self.scene;
+        let held = self.count_closest(|peer| self.has_copy(peer));
+        let closest = self.describe_closest_holders(closer_faults);
         let is_own_copy_extra = self.has_own_copy() && !self.closest.contains(&state.session.peer);
         let farther = self.holders().count() - held - usize::from(is_own_copy_extra);
         let cut_off = self.holders().filter(|peer| self.is_cut_off(peer)).count();

@@ -175,7 +175,8 @@ fn mark_copies(census: &mut Census, copies: &Copies, requests: &[(PeerId, Mark)]
     for peer in copies.closest() {
         let request = requests.iter().find(|(other, _)| other == peer).map(|(_, mark)| *mark);
         let mark = match (copies.vacancy_mark(peer), request) {
-            (Mark::Closest, Some(mark)) | (_, Some(mark @ (Mark::Next | Mark::Waiting))) => mark,
+            (Mark::Closest, Some(mark))
+            | (_, Some(mark @ (Mark::Next | Mark::Waiting | Mark::Unresponsive | Mark::TooSlow))) => mark,
             (vacancy, _) => vacancy,
         };
         census.mark(*peer, census.fault(peer).unwrap_or(mark));
@@ -194,6 +195,8 @@ fn request_marks(scene: &Scene, query: &Query) -> Vec<(PeerId, Mark)> {
             PeerStage::Responded => Mark::Responded,
             _ => match status::Status::for_request(scene, query, lookup, peer).mark {
                 status::Mark::Waiting => Mark::Waiting,
+                status::Mark::Silent => Mark::Unresponsive,
+                status::Mark::TooSlow => Mark::TooSlow,
                 status::Mark::Failed => Mark::Failed,
                 _ => continue,
             },

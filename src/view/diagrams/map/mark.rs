@@ -26,6 +26,7 @@ pub(super) enum Mark {
     Sybil,
     Next,
     Waiting,
+    TooSlow,
     Stopped,
     Unreachable,
     Failed,
@@ -87,7 +88,7 @@ impl Mark {
             Self::Unchecked => "?",
             Self::Sybil => "▲",
             Self::Next => "▸",
-            Self::Waiting => "◐",
+            Self::Waiting | Self::TooSlow => "◐",
             Self::Stopped | Self::Unreachable | Self::Failed | Self::Left => "×",
             Self::Silent | Self::Unresponsive => "∅",
             Self::Liar => "△",
@@ -106,7 +107,9 @@ impl Mark {
                 theme.mark.patch(theme.strong)
             }
             Self::CutOffHolder | Self::Missing => theme.active.patch(theme.strong),
-            Self::Next | Self::Waiting | Self::Unresponsive | Self::CutOff | Self::OtherDht => theme.active,
+            Self::Next | Self::Waiting | Self::TooSlow | Self::Unresponsive | Self::CutOff | Self::OtherDht => {
+                theme.active
+            }
             Self::OtherValue
             | Self::Sybil
             | Self::Stopped
@@ -139,6 +142,7 @@ impl Mark {
             Self::Sybil => ["sybil"; 2],
             Self::Next => ["next"; 2],
             Self::Waiting => ["waiting"; 2],
+            Self::TooSlow => ["too slow"; 2],
             Self::Stopped => ["stopped"; 2],
             Self::Unreachable => ["unreachable"; 2],
             Self::Failed => ["failed"; 2],

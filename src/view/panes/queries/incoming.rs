@@ -120,6 +120,7 @@ impl Activity {
         let predicate = match kind {
             TurnoverKind::Joined => "joined".to_owned(),
             TurnoverKind::Left => "left".to_owned(),
+            TurnoverKind::Lost => "became unreachable".to_owned(),
             TurnoverKind::Handover { direction: Direction::In, count } => {
                 format!("handed over {}", pluralize(count, "value"))
             }

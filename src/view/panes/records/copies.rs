@@ -7,7 +7,7 @@ use crate::view::{
     widgets::{frame::Legend, line, names::Label, page_writer::PageWriter, prose::Prose, text},
 };
 use kadscope_engine::{
-    dht::{Key, PeerId, TAIL, newest::Criterion},
+    dht::{PeerId, TAIL, newest::Criterion},
     event::RecordKind,
     format::preview_value_with_limit,
     state::records::{
@@ -64,7 +64,7 @@ pub(crate) fn write(page: &mut PageWriter, scene: &Scene, record: &RecordEntry) 
         page.note(&choice);
     }
 
-    let peers = listed_peers(scene, key, &holders);
+    let peers = listed_peers(scene, record, &holders);
     let name_width = peers.iter().map(|peer| Label::short(scene, peer).width()).max().unwrap_or(0);
     let name_width = name_width.min(page.width / 2).max(TAIL);
     let cell = |peer: &PeerId| {
@@ -96,20 +96,20 @@ pub(crate) fn write(page: &mut PageWriter, scene: &Scene, record: &RecordEntry) 
     legend
 }
 
-/// Returns the k closest known peers and all that hold something, closest first.
-fn listed_peers(scene: &Scene, key: &Key, holders: &Holders) -> Vec<PeerId> {
+/// Returns the peers that ought to hold a record and all that hold something, closest first.
+fn listed_peers(scene: &Scene, record: &RecordEntry, holders: &Holders) -> Vec<PeerId> {
     let state = scene.state;
-    let position = key.position();
+    let position = record.identity.key.position();
     let table = state.buckets.iter().flat_map(|bucket| &bucket.entries).map(|entry| entry.peer);
     let present = table.filter(|id| state.peers.get(id).is_none_or(|peer| !peer.is_gone()));
     let mut peers: Vec<PeerId> = holders.peers.keys().copied().chain(present).collect();
     peers.sort_by_cached_key(|peer| state.peers.position(peer).distance(&position));
     peers.dedup();
 
-    let farther = peers.split_off(state.session.k.min(peers.len()));
-    peers.extend(
-        farther.iter().filter(|peer| matches!(holders.get(peer), Holding::Copy | Holding::Sent | Holding::OtherValue)),
-    );
+    let expected = state.expected_holders(record.into(), peers.clone());
+    peers.retain(|peer| {
+        expected.contains(peer) || matches!(holders.get(peer), Holding::Copy | Holding::Sent | Holding::OtherValue)
+    });
     peers
 }
 

@@ -518,7 +518,7 @@ fn query_page_works_out_distance_of_selected_peer_from_key() {
 }
 
 #[test]
-fn peer_that_was_left_behind_is_shown_as_slow() {
+fn peer_that_was_left_behind_is_shown_as_silent() {
     let mut simulation = Simulation::start(demo_network(NODE_COUNT), Kind::Closest, Key::new("greeting"), 2);
     simulation.is_hidden = Box::new(|_| true);
     simulation.report(RpcKind::FindNode, id(1), Phase::Dialing);
@@ -532,11 +532,11 @@ fn peer_that_was_left_behind_is_shown_as_slow() {
 
     let world = simulation.into_page().with_lookup_view(LookupView::Diagram);
     let diagram = world.screen(160, 48);
-    assert_shows(line_with(&diagram, "◐ n1"), "too slow");
-    assert_shows(&diagram, "did not wait for n1, which was slow");
+    assert_shows(line_with(&diagram, "∅ n1"), "silent");
+    assert_shows(&diagram, "without n1, which did not respond in time");
 
     let timeline = world.with_lookup_view(LookupView::Timeline).screen(160, 48);
-    assert_shows(line_with(&timeline, "◐ n1"), "too slow");
+    assert_shows(line_with(&timeline, "∅ n1"), "silent");
 }
 
 #[test]

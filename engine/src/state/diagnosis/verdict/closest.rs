@@ -9,11 +9,7 @@ use crate::{
     dht::Way,
     event::{RELAY_HINT, Verdict},
     format::to_clause,
-    state::{
-        PeerStatus, Query, State,
-        peers::Peer,
-        queries::lookup::{LookupPeer, PeerStage},
-    },
+    state::{Query, State, peers::Peer, queries::target::TargetStatus},
 };
 
 pub(super) fn closest_verdict(query: &Query, state: &State) -> Verdict {
@@ -43,29 +39,23 @@ pub(super) fn closest_verdict(query: &Query, state: &State) -> Verdict {
 
 /// Describes whether the target peer itself was found. The text is empty if the target is a key or this node.
 fn target_peer_suffix(query: &Query, state: &State, failures: &FailureSummary) -> String {
-    let Some(peer_id) = query.target_peer.filter(|peer| *peer != state.session.peer) else { return String::new() };
-    let peer = state.peers.get(&peer_id);
-    let lookup_entry = query.lookup().and_then(|lookup| lookup.peer(&peer_id));
-
-    let is_connected = peer.is_some_and(|peer| peer.status == PeerStatus::Connected);
-    let is_client =
-        peer.is_some_and(|peer| peer.is_server == Some(false)) || lookup_entry.is_some_and(LookupPeer::is_client);
-    let has_responded = lookup_entry.is_some_and(|entry| entry.stage == PeerStage::Responded);
-    let location = peer.map(address_suffix).unwrap_or_default();
-
-    if !has_responded && is_client && (is_connected || lookup_entry.is_some()) {
-        return format!(". Target peer found{location}; it is a DHT client and does not respond to requests");
-    }
-    let has_relay = state.all_addresses(&peer_id).iter().any(|address| Way::from_address(address) == Way::Relay);
-    match lookup_entry {
-        Some(entry) if !has_responded => {
-            let new_failure = entry.failure.as_ref().filter(|failure| !failures.is_only_cause(failure));
+    let Some((peer_id, status)) = query.target_peer.zip(query.judge_target(&state.peers)) else { return String::new() };
+    let location = state.peers.get(&peer_id).map(address_suffix).unwrap_or_default();
+    match status {
+        TargetStatus::Found => format!(". Target peer found{location}"),
+        TargetStatus::Client => {
+            format!(". Target peer found{location}; it is a DHT client and does not respond to requests")
+        }
+        TargetStatus::Unresponsive => {
+            let failure = query.lookup().and_then(|lookup| lookup.peer(&peer_id)?.failure.as_ref());
+            let new_failure = failure.filter(|failure| !failures.is_only_cause(failure));
             let reason = new_failure.map(|failure| format!(": {}", to_clause(&failure.to_string())));
+            let has_relay =
+                state.all_addresses(&peer_id).iter().any(|address| Way::from_address(address) == Way::Relay);
             let hint = if has_relay { RELAY_HINT } else { "" };
             format!(". The target peer is known but did not respond{}{hint}", reason.unwrap_or_default())
         }
-        None if !is_connected => ". The target peer was not found in any response".to_owned(),
-        _ => format!(". Target peer found{location}"),
+        TargetStatus::NotFound => ". The target peer was not found in any response".to_owned(),
     }
 }
 

@@ -126,6 +126,11 @@ impl LookupPeer {
         self.stage == PeerStage::Failed && self.failure == Some(Failure::NoProtocol)
     }
 
+    /// Returns whether the peer's response arrived after the lookup had ended.
+    pub fn has_responded_late(&self) -> bool {
+        self.is_late && self.stage != PeerStage::Failed
+    }
+
     /// Returns whether the request to the peer has not been sent, because no connection was made.
     pub fn was_only_dialed(&self) -> bool {
         self.requested_at.is_some() && self.sent_at.is_none() && self.stage != PeerStage::Responded

@@ -57,6 +57,8 @@ pub(super) struct RecordLog {
 pub(super) struct Sighting {
     pub(super) at: Timestamp,
     seen: NodeHolding,
+    /// Whether the peer had the record at its last successful check.
+    pub(super) had_record: bool,
     pub(super) expires_at: Option<Timestamp>,
     /// The value that the peer returned.
     value: Option<Fingerprint>,
@@ -73,6 +75,7 @@ impl Sighting {
         Self {
             at,
             seen: NodeHolding::new(holding, note),
+            had_record: matches!(holding, Holding::Copy | Holding::OtherValue),
             expires_at: None,
             value: None,
             providers: Vec::new(),
@@ -158,6 +161,7 @@ impl RecordLog {
                 earlier.announced_at = earlier.announced_at.max(sighting.announced_at);
                 return;
             }
+            sighting.had_record |= earlier.had_record && sighting.seen.holding == Holding::Unchecked;
             // A query that is saved again replaces its own announcement, which may have failed since.
             sighting.announced_at = sighting.announced_at.or(earlier.announced_at.filter(|at| *at < sighting.at));
             if sighting.seen.holding == Holding::Nothing {
@@ -401,7 +405,7 @@ fn lookup_sightings(query: &Query) -> BTreeMap<PeerId, Sighting> {
                 peer.failure.as_ref().map_or_else(String::new, ToString::to_string),
             ),
             (PeerStage::Dialing | PeerStage::Requested, _) if is_too_slow() => {
-                Sighting::new(at, Holding::Unchecked, "not checked: too slow")
+                Sighting::new(at, Holding::Unchecked, "did not respond in time")
             }
             (PeerStage::Responded, Kind::Get | Kind::Providers) if !peer.has_record => {
                 Sighting::from_empty_response(at, RecordKind::for_query(query.kind))
