@@ -107,12 +107,10 @@ pub(super) fn demo_network_with_k(node_count: u16, k: usize) -> World {
     world
 }
 
+/// Connects a peer that was there before this node started.
 fn connect_by_mdns(world: &mut World, number: u16, agent: &str, protocols: &[&str]) {
     let peer = id(number);
-    let address = lan_address(number);
-    world.apply(10.0, NodeEvent::PeerDiscovered { peer, via: Via::Mdns, addresses: vec![address.clone()] });
-    world.apply(80.0, NodeEvent::Connected { peer, direction: Direction::Out, address });
-    world.apply(81.0, identified(peer, agent, protocols));
+    world.join(1.0, peer, lan_address(number), agent, protocols);
     world.apply(82.0, NodeEvent::Rtt { peer, rtt: Duration::from_micros(1_700 * u64::from(number)) });
 }
 

@@ -3,7 +3,7 @@
 use crossterm::event::KeyCode;
 use kadscope::ui::action::Effect;
 use kadscope_engine::{
-    dht::{ChangeCause, PROTOCOL, StoredRecord},
+    dht::{PROTOCOL, StoredRecord},
     event::Tone,
 };
 
@@ -24,15 +24,7 @@ fn with_peers(count: u16) -> World {
     for number in 1..=count {
         let peer = id(number);
         let address = multiaddr(&format!("/ip4/10.0.0.{number}/tcp/4001"));
-        world.apply(10.0, NodeEvent::Connected { peer, direction: Direction::In, address });
-        identify(&mut world, 10.0, number, &[PROTOCOL]);
-        let change = RoutingChange {
-            peer,
-            cpl: world.cpl(&peer),
-            change: Change::Inserted,
-            cause: Some(ChangeCause::ItConnected),
-        };
-        world.apply(10.0, NodeEvent::RoutingChanged(Box::new(change)));
+        world.join(10.0, peer, address, &format!("kadscope/0.1.0 name=user{number}"), &[PROTOCOL]);
     }
     world.fill_routing_table(10.0, (1..=count).map(|number| Entry { peer: id(number), connected: true }));
 
@@ -268,7 +260,7 @@ fn apply_goodbye(world: &mut World, seconds: f64, number: u16) {
 
 #[test]
 fn visitors_share_one_line_of_the_log() {
-    let mut world = with_peers(1);
+    let mut world = with_peers(0);
     arrive(&mut world, 20.0, 2, PROTOCOL);
     for pair in 2..152 {
         let seconds = 30.0 + f64::from(pair) / 4.0;

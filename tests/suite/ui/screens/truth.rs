@@ -15,6 +15,7 @@ mod claims;
 mod evidence;
 mod late;
 mod network;
+mod peers;
 mod random;
 
 use network::{Network, Setup};

@@ -17,6 +17,7 @@ use ratatui::{layout::Position as ScreenPosition, text::Span};
 use super::*;
 use kadscope_engine::{
     command::{Command, NodeCommand},
+    dht::ChangeCause,
     event::{CommandId, NodeIndex},
 };
 
@@ -82,6 +83,29 @@ impl World {
         if let Some((query, index)) = self.state.queries.get(query).zip(self.demo.index_of(&peer)) {
             self.demo.set_holder(index, RecordKind::for_query(query.kind), &query.key, true);
         }
+    }
+
+    /// Lets a peer join through mDNS, with the events of a real node in their order. A server enters the routing table
+    /// before it is reported as identified. The reports of the whole table and of mDNS would follow within a second.
+    pub(super) fn join(&mut self, seconds: f64, peer: PeerId, address: Multiaddr, agent: &str, protocols: &[&str]) {
+        self.apply(seconds, NodeEvent::PeerDiscovered { peer, via: Via::Mdns, addresses: vec![address.clone()] });
+        let address = address.with_p2p(peer).expect("the address has no peer ID");
+        self.apply(seconds, NodeEvent::Connected { peer, direction: Direction::Out, address });
+
+        if protocols.contains(&self.state.session.protocol.as_str()) {
+            let cpl = self.cpl(&peer);
+            let has_room = self.state.buckets.get(cpl).is_none_or(|bucket| bucket.entries.len() < self.state.session.k);
+            let (change, cause) = if has_room {
+                (Change::Inserted, ChangeCause::Announced)
+            } else {
+                (Change::Full, ChangeCause::AllConnected)
+            };
+            self.apply(
+                seconds,
+                NodeEvent::RoutingChanged(Box::new(RoutingChange { peer, cpl, change, cause: Some(cause) })),
+            );
+        }
+        self.apply(seconds, panes::identified(peer, agent, protocols));
     }
 
     /// Starts a typed query, whose lookup begins with peers 1 to 3.
