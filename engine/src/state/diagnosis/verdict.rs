@@ -8,7 +8,6 @@ mod causes;
 mod closest;
 mod copies;
 mod failures;
-mod hash_hint;
 mod near_miss;
 mod no_peers;
 mod providers;
@@ -20,7 +19,7 @@ mod values;
 use std::fmt::Write as _;
 
 use crate::{
-    dht::{Key, Kind, SignedValue, describe_record_value, hex, name},
+    dht::{Key, Kind, SignedValue, describe_record_value, hex},
     event::{CommandReply, Event, ReplyDetail, Verdict, verdict::OutcomeCode},
     format::{Message, confusable, format_peer_count, pluralize, sanitize_input},
     state::{Query, State, records::unsent::describe_deferral},
@@ -204,32 +203,11 @@ fn observed_verdict(query: &Query, state: &State) -> Verdict {
     }
     append_sentence(text, truth::describe_competing_publishers(query));
     if is_not_found {
-        append_sentence(text, hash_hint::suggest_hash(query, state));
+        append_sentence(text, near_miss::suggest_hash(query, state));
     }
-    append_sentence(text, cid_hint(query));
-    append_sentence(text, ipns_hint(query));
+    append_sentence(text, near_miss::cid_hint(query));
+    append_sentence(text, near_miss::ipns_hint(query));
     verdict
-}
-
-/// Suggests the right command if a `put` or `get` has a CID as its key.
-fn cid_hint(query: &Query) -> Option<String> {
-    let advice = match query.kind {
-        Kind::Put => "use `provide` to announce that this node has the content",
-        Kind::Get if query.values.is_empty() => "use `providers` to find peers that have the content",
-        _ => return None,
-    };
-    name::is_cid_text(&query.key).then(|| format!("Values are not stored under CIDs; {advice}"))
-}
-
-/// Suggests the key of an IPNS record if a `get` for the bare name has found nothing.
-fn ipns_hint(query: &Query) -> Option<String> {
-    if query.kind != Kind::Get || !query.values.is_empty() {
-        return None;
-    }
-    let text = std::str::from_utf8(query.key.bytes()).ok()?;
-    let is_name = matches!(name::Name::parse(text), Some(name::Name::Peer(_)));
-    is_name
-        .then(|| format!("To fetch the IPNS record of this name, use `get /ipns/{}`", text.trim_start_matches("/p2p/")))
 }
 
 fn bootstrap_verdict(query: &Query, state: &State) -> Verdict {
