@@ -41,7 +41,8 @@ pub(super) const PROGRAM_ABOUT: &str = "\
 A full-screen terminal explorer for the libp2p Kademlia DHT
 
 Without a command, kadscope starts a node, finds its peers on the local network, and opens the explorer. \
-If standard input is a pipe or a file, it runs the commands there instead. \
+Its prompt takes PUT, GET, PUT_PROVIDER, GET_PROVIDERS and more. \
+If standard input is a pipe or a file, kadscope runs the commands there instead. \
 To look around without a network, run `kadscope demo`.";
 
 pub(super) const PROGRAM_EXAMPLES: &str = r#"Examples:

@@ -551,7 +551,13 @@ pub(super) fn unknown_command(name: &str, span: Range<usize>) -> ParseError {
     } else if let Some((_, advice)) = HABITS.iter().find(|(words, _)| words.contains(&&*name.to_ascii_lowercase())) {
         format!("unknown command {input}; {advice}")
     } else if let Some(suggestion) = suggest(name) {
-        format!("unknown command {input}; did you mean {}?", suggestion.name)
+        // The commands of libp2p's example, such as PUT_PROVIDER, look nothing like their short forms.
+        match find_similar(name, suggestion.names()).filter(|alias| alias.contains('_')) {
+            Some(alias) => {
+                format!("unknown command {input}; did you mean {} ({})?", alias.to_uppercase(), suggestion.name)
+            }
+            None => format!("unknown command {input}; did you mean {}?", suggestion.name),
+        }
     } else {
         format!("unknown command {input}; type `help` for a list")
     };

@@ -12,8 +12,8 @@ use kadscope_engine::command::{CommandSpec, Group, Needs};
 const EXAMPLES: [(&str, &str); 4] = [
     ("put color blue", "store a value on the peers closest to its key"),
     ("get color", "fetch the value"),
-    ("provide film", "announce that this node has the content for a key"),
-    ("providers film", "find the nodes that have announced it"),
+    ("provide film", "announce that you have the content (PUT_PROVIDER)"),
+    ("providers film", "find the nodes that announced it (GET_PROVIDERS)"),
 ];
 
 const VIEW_KEYS: [(&str, &str); 7] = [
