@@ -43,7 +43,7 @@ use kadscope_engine::{
     command::{Command, DirectQuery, NodeCommand, ScriptVariable, command_for_line, interpret},
     dht::Timestamp,
     replay::SeekDirection,
-    state::{DemoNetwork, State, resolve_peer_name},
+    state::{DemoNetwork, State, records::holders::Oracle, resolve_peer_name},
 };
 use lists::{movement::Movement, sort::SortChange};
 use navigation::Navigation;
@@ -189,6 +189,15 @@ impl Ui {
     /// Returns whether the views are drawn for a web page, where hints about keys and scrolling do not apply.
     pub fn is_web_page(&self) -> bool {
         self.mode == ScreenMode::WebPage
+    }
+
+    /// Returns what is known about the stores of other nodes, apart from what this node has seen.
+    pub fn oracle<'a>(&self, demo: &'a DemoNetwork) -> Oracle<'a> {
+        match (demo.exists(), self.is_live()) {
+            (false, _) => Oracle::None,
+            (true, true) => Oracle::Demo(demo),
+            (true, false) => Oracle::RecordedDemo(demo),
+        }
     }
 
     /// Returns the time of the last input or tick.

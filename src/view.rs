@@ -152,7 +152,8 @@ fn draw_stacked(canvas: &mut Canvas, window: Rect, scene: &Scene) {
     if is_body_covered(scene.ui) {
         draw_single_body(canvas, &areas, scene);
     } else {
-        draw_all_panes(canvas, &areas, &panes::arrange(areas.body, window, scene), scene);
+        let needs_address = !header::has_room_for_address(scene, window.width);
+        draw_all_panes(canvas, &areas, &panes::arrange(areas.body, window, scene, needs_address), scene);
     }
 }
 

@@ -51,6 +51,9 @@ use records::{copies::CopyHistory, holders::Sightings};
 /// A hash map with a fast hasher, for maps that are accessed on every event.
 type HashMap<K, V> = std::collections::HashMap<K, V, foldhash::fast::RandomState>;
 
+/// How many empty buckets are listed for a node that is alone, to show where its peers will go.
+const LONE_BUCKETS: u16 = 4;
+
 /// Everything that is known about one node.
 #[derive(Clone, Debug)]
 pub struct State {
@@ -176,8 +179,17 @@ impl State {
         IdSpace::new(self.id_bits)
     }
 
+    /// Returns whether this is a regular kadscope node that knows no other.
+    pub fn is_alone(&self) -> bool {
+        let knows_nobody = self.peers.is_empty() && self.buckets.entry_count() == 0;
+        knows_nobody && !self.session.is_demo() && self.explain_empty_program_table().is_none()
+    }
+
     /// Returns how many buckets are worth listing: all of them if IDs are short, or else up to the closest peer.
     pub fn bucket_count(&self) -> u16 {
+        if self.is_alone() {
+            return LONE_BUCKETS;
+        }
         self.buckets.depth().max(self.short_ids().map_or(0, IdSpace::bits))
     }
 

@@ -46,10 +46,11 @@ pub(super) fn is_list_browsed(scene: &Scene) -> bool {
     has_focus && (is_in_use || !ui.is_replay())
 }
 
-/// Divides the body of a window that is tall enough to stack the lists.
-pub(super) fn arrange(body: Rect, window: Rect, scene: &Scene) -> PaneAreas {
+/// Divides the body of a window that is tall enough to stack the lists. `needs_address` says that the header has no
+/// room for this node's address.
+pub(super) fn arrange(body: Rect, window: Rect, scene: &Scene, needs_address: bool) -> PaneAreas {
     let table_height = buckets::preferred_height(scene, PaneAreas::left_width(body));
-    previews::make_room(PaneAreas::new(body, peers::preferred_rows(scene), table_height), scene, window)
+    previews::make_room(PaneAreas::new(body, peers::preferred_rows(scene), table_height), scene, window, needs_address)
 }
 
 /// Draws only the panes that a caption is about. If two do not fit, a running query wins.

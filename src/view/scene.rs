@@ -7,18 +7,17 @@ use crate::script::guess::Guess;
 use crate::ui::{Spotlight, Ui};
 use hidden::Hidden;
 use kadscope_engine::{
-    dht::{PeerId, Timestamp},
+    dht::{Key, PeerId, Timestamp},
+    event::RecordKind,
     state::{
         DemoNetwork, Query, State,
         demo::LifecycleState,
-        records::holders::{Holders, Oracle, Subject},
+        records::holders::{Holders, Providers, Subject},
     },
 };
 
 const MAX_SMALL_NETWORK: usize = 16;
 const NODES_PER_STEP: usize = 4;
-/// How many empty buckets a node shows while it is alone.
-pub(super) const LONE_BUCKETS: u16 = 4;
 
 /// Everything that a frame is drawn from.
 #[derive(Clone, Copy)]
@@ -66,13 +65,6 @@ impl<'a> Scene<'a> {
         (size <= MAX_SMALL_NETWORK).then_some(size)
     }
 
-    /// Returns whether this is a regular kadscope node that knows no other.
-    pub(super) fn is_alone(&self) -> bool {
-        let state = self.state;
-        let is_regular = !state.session.is_demo() && state.explain_empty_program_table().is_none();
-        state.peers.is_empty() && state.buckets.entry_count() == 0 && is_regular
-    }
-
     /// Returns the guess about the next step of `query`, if one is open.
     pub(super) fn guess(&self, query: &Query) -> Option<&'a Guess> {
         self.ui.guess().filter(|guess| guess.query == query.id)
@@ -84,12 +76,15 @@ impl<'a> Scene<'a> {
     }
 
     pub(super) fn holders<'k>(&self, subject: impl Into<Subject<'k>>) -> Holders {
-        let oracle = match (self.demo.exists(), self.ui.is_live()) {
-            (false, _) => Oracle::None,
-            (true, true) => Oracle::Demo(self.demo),
-            (true, false) => Oracle::RecordedDemo(self.demo),
-        };
-        self.state.holders(subject.into(), oracle, self.now)
+        self.state.holders(subject.into(), self.ui.oracle(self.demo), self.now)
+    }
+
+    /// Returns the providers to show for a record. A value has none, and a quiz about the holders hides them.
+    pub(super) fn providers(&self, kind: RecordKind, key: &Key) -> Providers {
+        if kind == RecordKind::Value || self.hides.holders {
+            return Providers::default();
+        }
+        self.state.providers(key, self.ui.oracle(self.demo), self.now)
     }
 
     /// Returns whether a demo node has stopped since `query` began, even if it has been restarted.

@@ -85,7 +85,7 @@ fn machine_joins_demo_network_by_mdns() {
 fn dial_without_reply_on_a_quiet_network_suggests_isolation() {
     let Some(lan) = create_lan(1) else { return };
     let mut explorer = start_tui(&lan, 1, &[]);
-    explorer.wait_for("/ip4/10.99.0.1/");
+    explorer.wait_for("10.99.0.1:");
     explorer.run("dial /ip4/10.99.0.9/tcp/4001", "could not connect");
     explorer.wait_for_wrapped("may isolate its clients");
     explorer.wait_for_wrapped("hotspot");

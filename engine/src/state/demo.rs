@@ -506,13 +506,19 @@ impl DemoNetwork {
         (self.is_running(displaced) && publisher != displaced).then_some((publisher, displaced))
     }
 
+    /// Returns the providers of a key whose record any running node holds.
+    pub(super) fn providers(&self, key: &Key) -> impl Iterator<Item = PeerId> {
+        self.provider_holders.keys().filter(move |(record_key, _)| record_key == key).map(|(_, provider)| *provider)
+    }
+
+    /// Returns the newest of the records that running nodes hold.
+    pub fn newest_record(&self) -> Option<&(RecordKind, Key)> {
+        self.holders.iter().max_by_key(|(_, holders)| holders.first_stored_at).map(|(record, _)| record)
+    }
+
     /// Returns the providers of a key that have stopped, but whose records other nodes still hold.
     pub fn stopped_providers(&self, key: &Key) -> impl Iterator<Item = PeerId> {
-        self.provider_holders
-            .keys()
-            .filter(move |(record_key, _)| record_key == key)
-            .map(|(_, provider)| *provider)
-            .filter(|provider| self.index_of(provider).is_some_and(|index| !self.is_running(index)))
+        self.providers(key).filter(|provider| self.index_of(provider).is_some_and(|index| !self.is_running(index)))
     }
 
     /// Returns whether a record disappeared because all its holders stopped.

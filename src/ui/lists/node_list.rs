@@ -265,14 +265,14 @@ impl<'a> NodeList<'a> {
             {
                 Arc::clone(order)
             }
-            _ => Arc::new(list.compute_order(params, state)),
+            _ => Arc::new(list.compute_order(params, ui, state)),
         };
         list.order = Some(order);
         list
     }
 
-    fn compute_order(&self, params: OrderParams, state: &State) -> NodeOrder {
-        let marked = self.marked_as(&params.filter, state);
+    fn compute_order(&self, params: OrderParams, ui: &Ui, state: &State) -> NodeOrder {
+        let marked = self.marked_as(&params.filter, ui, state);
         let node_count = self.demo.nodes.len();
         let mut node_by_row: Vec<_> = self
             .demo
@@ -295,7 +295,7 @@ impl<'a> NodeList<'a> {
     }
 
     /// Returns the nodes that the list or the map's legend describes with words that match the filter.
-    fn marked_as(&self, filter: &str, state: &State) -> HashSet<NodeIndex> {
+    fn marked_as(&self, filter: &str, ui: &Ui, state: &State) -> HashSet<NodeIndex> {
         let demo = self.demo;
         let local_peer = &state.session.peer;
         let is_asked = |words: &[&str]| !filter.is_empty() && words.iter().any(|word| matches_filter(filter, word));
@@ -308,6 +308,13 @@ impl<'a> NodeList<'a> {
 
         if is_asked(&["holds", "has it", "has the value", "has the record"]) {
             nodes.extend(&self.holders);
+        }
+        if target.kind == RecordKind::Provider && is_asked(&["provides it", "points to"]) {
+            let providers = state.providers(&target.key, ui.oracle(demo), ui.now());
+            let words = |index: &NodeIndex| {
+                if providers.is_active(&demo.nodes[*index].peer) { "provides it" } else { "points to" }
+            };
+            nodes.extend(self.holders.iter().filter(|index| is_asked(&[words(index)])));
         }
         if is_asked(&["has it, but cut off", "cut-off copy"]) {
             nodes.extend(self.holders.iter().copied().filter(is_cut_off));

@@ -2,6 +2,7 @@
 //!
 //! It has one line. Badges that do not fit get a line of their own, and so does the playback bar.
 
+use libp2p::multiaddr::Protocol;
 use ratatui::{
     layout::Rect,
     style::Style,
@@ -18,7 +19,7 @@ use crate::view::{
     },
 };
 use kadscope_engine::{
-    dht::{KEY_BITS, Mode, RECORD_TTL, is_reachable_from_outside, short_id},
+    dht::{KEY_BITS, Mode, Multiaddr, PROTOCOL, RECORD_TTL, is_reachable_from_outside, short_id, strip_peer_id},
     event::{Quorum, Reachability},
     format::pluralize,
     replay::{LinkState, PlaybackState},
@@ -26,6 +27,9 @@ use kadscope_engine::{
 };
 
 const LOGO: &str = " kadscope ";
+const SEPARATOR: &str = " · ";
+/// This node's address is shown only if all facts up to this priority fit beside it.
+const ESSENTIAL: u8 = 3;
 /// From this width on, the header ends with the function keys of the pages.
 const MIN_WIDTH_FOR_PAGE_KEYS: u16 = 110;
 /// Badges share the first line only if they leave this many columns for the logo, the name and the first fact.
@@ -87,14 +91,47 @@ pub(crate) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene) {
         spans.extend([Span::styled(LOGO, scene.theme.selected), gap.clone()]);
         room -= LOGO.len() + 1;
     }
-    spans.extend(line::fit(facts(scene, room), &Span::styled(" · ", scene.theme.quiet), room).spans);
+    let with_address = facts_with_address(scene, room);
+    canvas.has_own_address = with_address.is_some();
+    let facts = with_address.unwrap_or_else(|| facts(scene, room, None));
+    spans.extend(line::fit(facts, &Span::styled(SEPARATOR, scene.theme.quiet), room).spans);
     spans.push(gap);
     spans.extend(badges.spans);
     canvas.render_widget(Line::from(spans), text_area);
 }
 
+/// Returns whether a header without badges has this node's address. Badges come and go, and must move no border.
+pub(crate) fn has_room_for_address(scene: &Scene, width: u16) -> bool {
+    facts_with_address(scene, usize::from(text_width(width)).saturating_sub(LOGO.len() + 2)).is_some()
+}
+
+/// Returns the facts including this node's address, if it has the form `HOST:PORT` and displaces no essential fact.
+fn facts_with_address(scene: &Scene, width: usize) -> Option<Vec<Part>> {
+    let session = &scene.state.session;
+    if session.is_demo() || session.program.is_some() || scene.hides.technical_data {
+        return None;
+    }
+    let facts = facts(scene, width, Some(format_host_and_port(scene.state.address_to_share()?)?));
+    let gap = text::width(SEPARATOR);
+    let needed: usize = facts.iter().filter(|fact| fact.priority <= ESSENTIAL).map(|fact| fact.width() + gap).sum();
+    (needed <= width + gap).then_some(facts)
+}
+
+/// Returns a plain TCP address in the short form that `dial` takes.
+fn format_host_and_port(address: &Multiaddr) -> Option<String> {
+    match &strip_peer_id(address.clone()).iter().collect::<Vec<_>>()[..] {
+        [Protocol::Ip4(ip), Protocol::Tcp(port)] => Some(format!("{ip}:{port}")),
+        [Protocol::Ip6(ip), Protocol::Tcp(port)] => Some(format!("[{ip}]:{port}")),
+        [Protocol::Dns(host) | Protocol::Dns4(host) | Protocol::Dns6(host), Protocol::Tcp(port)] => {
+            Some(format!("{}:{port}", text::escape(host)))
+        }
+        _ => None,
+    }
+}
+
 /// Returns the name of this node and the facts about it. The log page has all of them in full.
-fn facts(scene: &Scene, width: usize) -> Vec<Part> {
+fn facts(scene: &Scene, width: usize, address: Option<String>) -> Vec<Part> {
+    let has_address = address.is_some();
     let Scene { state, demo, ui, theme, now, .. } = *scene;
     let session = &state.session;
     let quiet = |priority: u8, text: String| part(priority, text, theme.quiet);
@@ -109,7 +146,11 @@ fn facts(scene: &Scene, width: usize) -> Vec<Part> {
     }
     // A tapped program does not report its network or its parameters.
     if session.program.is_none() {
-        facts.push(quiet(1, network_name(scene)));
+        facts.extend(address.map(|address| quiet(1, address)));
+        // The address takes the place of "local network", but not that of "no mDNS".
+        if !has_address || !session.mdns {
+            facts.push(quiet(1, network_name(scene)));
+        }
         if state.id_bits < KEY_BITS {
             facts.push(quiet(3, format!("{}-bit IDs", state.id_bits)));
         }
@@ -126,7 +167,8 @@ fn facts(scene: &Scene, width: usize) -> Vec<Part> {
         facts.push(quiet(4, format!("latency {}", text::format_short_duration(demo.conditions.latency))));
     }
     if session.record_ttl != RECORD_TTL && session.program.is_none() {
-        facts.push(quiet(4, format!("TTL {}", text::format_interval(session.record_ttl))));
+        let priority = if has_address { ESSENTIAL } else { 4 };
+        facts.push(quiet(priority, format!("TTL {}", text::format_interval(session.record_ttl))));
     }
     if session.mode == Mode::Server && !session.is_demo() {
         facts.push(quiet(4, "server".to_owned()));
@@ -138,7 +180,8 @@ fn facts(scene: &Scene, width: usize) -> Vec<Part> {
         Some(Reachability::NotReachable) | None => {}
     }
     if !scene.hides.technical_data {
-        facts.push(quiet(6, text::escape(&session.protocol).into_owned()));
+        let priority = if has_address && session.protocol != PROTOCOL { ESSENTIAL } else { 6 };
+        facts.push(quiet(priority, text::escape(&session.protocol).into_owned()));
     }
     if let Some(uptime) = text::format_uptime(now) {
         facts.push(quiet(5, format!("up {uptime}")));

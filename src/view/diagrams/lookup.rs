@@ -7,6 +7,7 @@ mod fold;
 mod hashes;
 mod layout;
 pub(crate) mod narration;
+mod records;
 mod rows;
 pub(super) mod status;
 mod tree;
@@ -40,6 +41,7 @@ use rows::{Importance, Rows};
 
 pub(crate) use diagram::Diagram;
 pub(crate) use narration::tour_caption;
+pub(super) use records::record_statuses;
 pub(super) use rows::highlighted_path;
 pub(crate) use status::describe_problem;
 
@@ -159,6 +161,10 @@ pub(crate) fn essential_height(scene: &Scene, query: &Query, lookup: &Lookup) ->
     let has_found_closest = query.kind == Kind::Closest && query.finished.is_some();
     let least = if has_found_closest { Importance::Closest } else { Importance::Notable };
     match count(Importance::Choice) {
+        // With neither a divider nor a peer to fold, the line for one of them is not needed.
+        0 if rows.divider.is_none() && usize::from(count(least)) == rows.peers.len() => {
+            count(least).saturating_add(LINES_WITHOUT_PEERS - 1)
+        }
         // A low diagram has no divider, which leaves a line for the folded peers.
         0 => count(least).saturating_add(LINES_WITHOUT_PEERS),
         choices => choices.saturating_add(LINES_BESIDE_CHOICES),

@@ -23,7 +23,6 @@ use crate::{
     view::{
         Scene,
         diagrams::map,
-        scene::LONE_BUCKETS,
         widgets::{
             areas::{FRAME_HEIGHT, TABLE_OVERHEAD},
             canvas::{Canvas, padded, split_left, split_top, to_u16},
@@ -66,8 +65,8 @@ pub(crate) fn preferred_height(scene: &Scene, width: u16) -> u16 {
 pub(super) fn heights(scene: &Scene, width: u16) -> RangeInclusive<u16> {
     let Scene { state, demo, ui, .. } = *scene;
     let preferred = preferred_height(scene, width);
-    if scene.is_alone() {
-        return preferred..=TABLE_OVERHEAD + LONE_BUCKETS + 1;
+    if scene.state.is_alone() {
+        return preferred..=TABLE_OVERHEAD + scene.state.bucket_count() + 1;
     }
     // In a demo, the empty buckets are part of the example.
     if demo.exists() || ui.open_bucket().is_some() || table_problem(scene).is_some() {
@@ -166,7 +165,7 @@ fn draw_details(canvas: &mut Canvas, area: Rect, scene: &Scene) -> Legend {
 /// Returns the bucket that covers the key of the query being shown. A lookup starts with the peers in it, so
 /// this returns `None` while a guess is due.
 fn key_bucket(scene: &Scene) -> Option<u16> {
-    if scene.is_alone() || scene.hides.next_step {
+    if scene.state.is_alone() || scene.hides.next_step {
         return None;
     }
     let lookup = scene.ui.followed_query(scene.state).and_then(Query::lookup)?;
@@ -176,7 +175,7 @@ fn key_bucket(scene: &Scene) -> Option<u16> {
 /// Draws one row per bucket. If the area is too low, this node's own row goes first, and then the empty buckets.
 fn draw_table(canvas: &mut Canvas, area: Rect, scene: &Scene) -> (Legend, Overflow) {
     let Scene { state, demo, ui, theme, .. } = *scene;
-    if scene.is_alone() && area.height >= LONE_BUCKETS {
+    if scene.state.is_alone() && area.height >= scene.state.bucket_count() {
         return (draw_empty_table(canvas, area, scene), Overflow::default());
     }
     if state.buckets.entry_count() == 0 {
@@ -207,16 +206,10 @@ fn draw_table(canvas: &mut Canvas, area: Rect, scene: &Scene) -> (Legend, Overfl
     let mut rest = canvas.write_above(area, vec![Line::styled(layout.titles(), theme.quiet)]);
     for (line_index, &cpl) in (0..).zip(&window.rows) {
         let (row_area, below) = split_top(rest, 1);
-        canvas.render_widget(bucket_line(scene, &layout, cpl), row_area);
-        if cpl > 0 && skipped.contains(&(cpl - 1)) {
+        draw_row(canvas, row_area, scene, &layout, cpl, line_index);
+        let has_pointer = frame::selection_style(scene, Pane::Buckets, Row::Bucket(cpl)).is_some();
+        if cpl > 0 && skipped.contains(&(cpl - 1)) && !has_pointer {
             canvas.print(row_area, row_area.x, row_area.y, &[Span::styled(GAP_MARK, theme.active)]);
-        }
-        canvas.add_click_target(row_area, ClickTarget::Row(Pane::Buckets, Row::Bucket(cpl), Some(line_index)));
-        if let Some(style) = frame::selection_style(scene, Pane::Buckets, Row::Bucket(cpl)) {
-            canvas.print(row_area, row_area.x, row_area.y, &[Span::styled("›", theme.strong_accent)]);
-            if style == theme.selected {
-                canvas.replace_style(split_left(row_area, 1).1, style);
-            }
         }
         rest = below;
     }
@@ -233,15 +226,29 @@ fn draw_table(canvas: &mut Canvas, area: Rect, scene: &Scene) -> (Legend, Overfl
     (legend, Overflow { hidden: Some(cpls.len() - window.rows.len()), ..window.overflow })
 }
 
+/// Draws the row of a bucket. `line_index` counts the rows from the top of the list.
+fn draw_row(canvas: &mut Canvas, area: Rect, scene: &Scene, layout: &TableLayout, cpl: u16, line_index: u16) {
+    canvas.render_widget(bucket_line(scene, layout, cpl), area);
+    canvas.add_click_target(area, ClickTarget::Row(Pane::Buckets, Row::Bucket(cpl), Some(line_index)));
+    if let Some(style) = frame::selection_style(scene, Pane::Buckets, Row::Bucket(cpl)) {
+        canvas.print(area, area.x, area.y, &[Span::styled("›", scene.theme.strong_accent)]);
+        if style == scene.theme.selected {
+            canvas.replace_style(split_left(area, 1).1, style);
+        }
+    }
+}
+
 /// Draws the first buckets of a node that is alone. If the area is too low, the titles go first.
 fn draw_empty_table(canvas: &mut Canvas, area: Rect, scene: &Scene) -> Legend {
     let layout = TableLayout::new(scene, Table::own(scene.state), area.width);
-    let mut lines: Vec<Line> = (0..LONE_BUCKETS).map(|cpl| bucket_line(scene, &layout, cpl)).collect();
-    lines.push(own_line(scene, &layout, area.width));
-    if lines.len() < area.height.into() {
-        lines.insert(0, Line::styled(layout.titles(), scene.theme.quiet));
+    let count = scene.state.bucket_count();
+    let (titles, rest) = split_top(area, u16::from(area.height > count + 1));
+    let (rows, own_row) = split_top(rest, count);
+    canvas.write_lines(titles, vec![Line::styled(layout.titles(), scene.theme.quiet)]);
+    for (cpl, row) in (0..).zip(rows.rows()) {
+        draw_row(canvas, row, scene, &layout, cpl, cpl);
     }
-    canvas.write_lines(area, lines);
+    canvas.write_lines(own_row, vec![own_line(scene, &layout, area.width)]);
     Legend::default().with("·", scene.theme.frame, "free").drawn_in(canvas, area)
 }
 

@@ -3,6 +3,8 @@
 pub(crate) mod crawl;
 mod guests;
 
+use std::ops::RangeInclusive;
+
 use ratatui::{
     layout::Rect,
     style::Style,
@@ -30,10 +32,10 @@ use crate::{
 use kadscope_engine::{
     dht::{TAIL, short_id},
     event::{NodeIndex, RecordKind},
-    format::pluralize,
+    format::{inflect, pluralize},
     state::{
         demo::{DemoNode, LifecycleState, NodeRole},
-        records::holders::Subject,
+        records::holders::{Providers, Subject},
     },
 };
 
@@ -41,8 +43,8 @@ use kadscope_engine::{
 const MAX_KEY_WIDTH: usize = 24;
 /// From this width on, the list stands beside the map. It is the inside of a window of 120 columns.
 const MIN_WIDTH_FOR_BOTH: u16 = 118;
-/// The room for the state of a node, and for whether it holds the key.
-const MIN_LIST_WIDTH_AFTER_NAME: u16 = 24;
+/// The width of the list's marks, states and gaps. The names and the column about the key come on top of that.
+const LIST_OVERHEAD: usize = 17;
 /// The list has all of its columns at this width.
 const MAX_LIST_WIDTH: u16 = 86;
 
@@ -82,7 +84,8 @@ fn draw_map_and_list(
 ) -> (Legend, Overflow) {
     let wants_map = scene.ui.nodes_view() == NodesView::Map && map::fits(padded(area));
     if wants_map && area.width >= MIN_WIDTH_FOR_BOTH {
-        let min_list_width = to_u16(names::demo_name_width(scene).max(TAIL)) + MIN_LIST_WIDTH_AFTER_NAME;
+        let min_list_width =
+            to_u16(names::demo_name_width(scene).max(TAIL) + LIST_OVERHEAD + holding_widths(scene).start());
         let list_width = (area.width / 4).max(min_list_width).min(MAX_LIST_WIDTH);
         let (map_area, list_area) = split_left(area, area.width - list_width);
         (map::draw_network(canvas, padded(map_area), scene), draw_list(canvas, list_area))
@@ -90,6 +93,16 @@ fn draw_map_and_list(
         (map::draw_network(canvas, padded(area), scene), Overflow::default())
     } else {
         (Legend::default(), draw_list(canvas, area))
+    }
+}
+
+/// Returns the widths of the column that says what each demo node holds, with its short and its long words.
+fn holding_widths(scene: &Scene) -> RangeInclusive<usize> {
+    match scene.ui.sort_target(scene.state) {
+        Some(target) if target.kind == RecordKind::Provider && scene.demo.exists() => {
+            text::width("★ provides")..=text::width("■ points to a provider")
+        }
+        _ => text::width("■ holds")..=text::width("■ holds"),
     }
 }
 
@@ -179,7 +192,22 @@ fn is_held_locally(scene: &Scene, node_list: &NodeList) -> bool {
     scene.demo.index_of(&scene.state.session.peer).is_some_and(|index| node_list.is_holder(index))
 }
 
+/// Returns a phrase such as "4 nodes point to n0". A provider counts only if it is one of the k closest nodes.
+fn format_pointers(scene: &Scene, node_list: &NodeList, providers: &Providers) -> String {
+    let Scene { state, demo, .. } = *scene;
+    let sender = Some(&state.session.peer).filter(|peer| providers.is_active(peer));
+    let closest = demo.closest(&node_list.origin, state.session.k, sender);
+    let is_pointer = |index: &&NodeIndex| closest.contains(index) || !providers.is_active(&demo.nodes[**index].peer);
+    let count = node_list.holders.iter().filter(is_pointer).count();
+    let pointee = names::pointee(scene, providers.only());
+    format!("{} {} to {pointee}", pluralize(count, "node"), inflect(count, "points", "point"))
+}
+
 fn format_holders(scene: &Scene, node_list: &NodeList, target: &SortTarget) -> String {
+    let providers = scene.providers(target.kind, &target.key);
+    if providers.all().next().is_some() {
+        return format_pointers(scene, node_list, &providers);
+    }
     let subject = match target.kind {
         RecordKind::Value => "held",
         RecordKind::Provider => "provider record held",
@@ -215,9 +243,18 @@ fn draw_table(canvas: &mut Canvas, area: Rect, scene: &Scene, node_list: &NodeLi
 
     let outdated =
         target.as_ref().map(|target| demo.dissenting_holders(target.kind, &target.key, None)).unwrap_or_default();
-    let holding = |index: &NodeIndex| {
+    let provided = target.as_ref().filter(|target| target.kind == RecordKind::Provider);
+    let providers = provided.map(|target| scene.providers(target.kind, &target.key)).unwrap_or_default();
+    let pointer = format!("■ points to {}", names::pointee(scene, providers.only()));
+    let (holding_width, max_holding_width) = holding_widths(scene).into_inner();
+    let holding = |index: &NodeIndex, width: usize| {
+        let is_wide = text::width(&pointer) <= width;
         if outdated.contains(index) {
             Line::styled("≠ other", theme.bad)
+        } else if providers.is_active(&node(index).peer) {
+            Line::styled(if is_wide { "★ provides it" } else { "★ provides" }, theme.strong)
+        } else if provided.is_some() && node_list.is_holder(*index) {
+            Line::styled(if is_wide { pointer.clone() } else { "■ points".to_owned() }, theme.mark)
         } else if node_list.is_holder(*index) {
             Line::styled("■ holds", theme.mark)
         } else if closest.contains(index) && !node_list.holders.is_empty() {
@@ -241,9 +278,14 @@ fn draw_table(canvas: &mut Canvas, area: Rect, scene: &Scene, node_list: &NodeLi
             node(index).position.common_prefix(origin).to_string()
         })
         .with(Column::number("rank"), |index, _| rank(&closest, index))
-        .with(Column::text("key").sorts(*sort, NodeColumn::Holder).width(7).only_if(shows_holders), |index, _| {
-            holding(index)
-        })
+        .with(
+            Column::text("key")
+                .sorts(*sort, NodeColumn::Holder)
+                .width(holding_width)
+                .up_to(max_holding_width)
+                .only_if(shows_holders),
+            holding,
+        )
         .with(Column::number("table").sorts(*sort, NodeColumn::TableSize).width(6).only_if(shows_stats), |index, _| {
             if_running(index, node(index).table_size)
         })

@@ -30,7 +30,10 @@ use crate::{
     },
 };
 use kadscope_engine::{
-    dht::{Entry, LISTEN_TIMEOUT, Mode, Multiaddr, Obstacle, PeerId, TAIL, Timestamp, Via, short_id},
+    dht::{
+        Entry, LISTEN_TIMEOUT, Mode, Multiaddr, Obstacle, PeerId, TAIL, Timestamp, Via, is_reachable_from_outside,
+        short_id,
+    },
     event::{IDENTIFY_TIMEOUT, Warning},
     format::count_to_f64,
     state::{
@@ -78,8 +81,7 @@ pub(super) fn height(scene: &Scene, peer_rows: u16, width: u16) -> u16 {
 
 /// Returns the further rows that the pane needs for this node's address.
 pub(super) fn address_height(scene: &Scene, width: u16) -> u16 {
-    let address = scene.state.reachable_address().or(scene.state.outward_listen_address());
-    address.map_or(0, |address| to_u16(2 + wrap_address(address, width.saturating_sub(4).into()).len()))
+    own_address(scene).map_or(0, |(_, address)| to_u16(2 + wrap_address(address, width.saturating_sub(4).into()).len()))
 }
 
 pub(crate) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene) {
@@ -204,16 +206,25 @@ fn title(scene: &Scene) -> Vec<Part> {
     title
 }
 
-/// Shows this node's address for other machines, if there are spare lines at the bottom of `area`.
-fn draw_own_address(canvas: &mut Canvas, area: Rect, scene: &Scene) {
-    let Scene { state, theme, .. } = *scene;
-    let (label, address) = match (state.reachable_address(), state.outward_listen_address()) {
-        (Some(address), _) => ("Others can reach you at", address),
-        (None, Some(address)) => ("Listening on", address),
-        (None, None) => return,
+/// Returns the address that other machines should dial, with a label that says how sure that is.
+fn own_address<'a>(scene: &Scene<'a>) -> Option<(&'static str, &'a Multiaddr)> {
+    let state = scene.state;
+    let address = state.address_to_share().filter(|address| is_reachable_from_outside(address))?;
+    let label = if state.reachable_address().is_some() {
+        "Others can reach you at"
+    } else if state.listen_addresses.contains(address) {
+        "Listening on"
+    } else {
+        "External address"
     };
+    Some((label, address))
+}
+
+/// Shows this node's address in the spare lines at the bottom of `area`, unless the header has it.
+fn draw_own_address(canvas: &mut Canvas, area: Rect, scene: &Scene) {
+    let Some((label, address)) = own_address(scene).filter(|_| !canvas.has_own_address) else { return };
     let area = padded(area);
-    let mut lines = vec![Line::styled(label, theme.quiet)];
+    let mut lines = vec![Line::styled(label, scene.theme.quiet)];
     lines.extend(wrap_address(address, area.width.into()));
     let height = to_u16(lines.len());
     if area.height > height && !scene.hides.technical_data {

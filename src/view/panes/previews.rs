@@ -35,24 +35,38 @@ const MIN_QUERIES_HEIGHT: u16 = 26;
 const MAX_REQUESTS_WIDTH: u16 = 84;
 
 /// Gives the previews the rows that the main panes cannot fill in a network of this size.
-pub(super) fn make_room(areas: PaneAreas, scene: &Scene, window: Rect) -> PaneAreas {
+pub(super) fn make_room(areas: PaneAreas, scene: &Scene, window: Rect, needs_address: bool) -> PaneAreas {
     let Scene { state, demo, .. } = *scene;
     if scene.hides.previews || demo.is_starting() {
         return areas;
     }
-    // This leaves a row for the temporary peer of a direct request.
+    // The temporary peer of a direct request must move no border.
     let lasting_peers =
         state.peers.filter_candidates().take(areas.queries.height.into()).filter(|peer| !peer.is_temporary());
     let peer_count = demo.nodes.len().saturating_sub(1).max(lasting_peers.count());
     let node_count = (peer_count + 1).next_multiple_of(PEERS_PER_STEP);
     let width = areas.peers.width;
-    let peers_heights =
-        peers::height(scene, to_u16(peer_count), width)..=peers::height(scene, to_u16(node_count), width);
+    let peers_heights = peers::height(scene, to_u16(peer_count), width)
+        ..=peers::height(scene, to_u16(reserved_rows(peer_count, window)), width);
     let without_map = lookup::full_height(node_count).saturating_add(QUERIES_OVERHEAD);
     let queries_height = queries::height_with_map(scene, areas.queries, window).unwrap_or(without_map);
+    let address_height = if needs_address { peers::address_height(scene, width) } else { 0 };
     areas
-        .with_records(peers_heights, peers::address_height(scene, width), buckets::heights(scene, width))
+        .with_records(peers_heights, address_height, buckets::heights(scene, width))
         .with_requests(queries_height.max(MIN_QUERIES_HEIGHT))
+}
+
+/// Returns the number of peers that the Peers pane should have room for, including future ones.
+///
+/// A tall window always has a spare row for a temporary peer. A short one gives a lone node no spare rows, because its
+/// empty buckets and the advice after its failed commands need them.
+fn reserved_rows(peer_count: usize, window: Rect) -> usize {
+    let least = match window.height {
+        ..30 => peer_count,
+        30..36 => peer_count.max(1),
+        36.. => peer_count + 1,
+    };
+    least.next_multiple_of(PEERS_PER_STEP)
 }
 
 pub(super) fn draw(canvas: &mut Canvas, areas: &PaneAreas, scene: &Scene) {

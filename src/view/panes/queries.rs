@@ -1,5 +1,6 @@
 //! The Queries pane: the list of queries and incoming requests, and below it one lookup, the map, or both.
 
+mod compact;
 mod copies;
 mod hops;
 pub(crate) mod idle;
@@ -103,7 +104,7 @@ fn title(scene: &Scene, inside: Rect, has_detail: bool) -> Vec<Part> {
 fn view_name(scene: &Scene) -> Option<&'static str> {
     match (scene.ui.lookup_view(), scene.ui.followed_query(scene.state)) {
         _ if shows_table(scene) => Some("table"),
-        (_, None) => (idle::has_map(scene) || scene.is_alone()).then_some(idle::OWN_TREE_TITLE),
+        (_, None) => (idle::has_map(scene) || scene.state.is_alone()).then_some(idle::OWN_TREE_TITLE),
         (LookupView::Timeline, Some(_)) => Some("timeline"),
         (_, Some(_)) => None,
     }
@@ -131,12 +132,16 @@ pub(crate) fn draw_contents(canvas: &mut Canvas, area: Rect, scene: &Scene) -> (
         return (Legend::default(), table::draw(canvas, area, scene));
     }
 
+    let puts_peers_first = canvas.layout.puts_peers_first(scene);
     let Some(query) = followed else {
-        let rest = draw_lists(canvas, area, scene, None);
+        let rest = draw_lists(canvas, area, scene, None, &ListHeights::new(scene, area, None, puts_peers_first));
         return (idle::draw(canvas, rest, scene), Overflow::default());
     };
     let (top, map_area) = split_top(area, lookup_map::lookup_height(scene, area, canvas.frame.area()));
-    let rest = draw_lists(canvas, top, scene, followed);
+    if map_area.is_empty() && compact::fits(scene, area, canvas.frame.area(), query) {
+        return (compact::draw(canvas, area, scene, query), Overflow::default());
+    }
+    let rest = draw_lists(canvas, top, scene, followed, &ListHeights::new(scene, top, followed, puts_peers_first));
     let lookup_legend = lookup::draw(canvas, rest, scene, query);
     if map_area.is_empty() {
         return (lookup_legend, Overflow::default());
@@ -145,8 +150,7 @@ pub(crate) fn draw_contents(canvas: &mut Canvas, area: Rect, scene: &Scene) -> (
 }
 
 /// Draws the queries, the incoming requests, and a divider that counts the hidden ones. Returns the area below them.
-fn draw_lists(canvas: &mut Canvas, area: Rect, scene: &Scene, followed: Option<&Query>) -> Rect {
-    let heights = ListHeights::new(scene, area, followed, canvas.layout.puts_peers_first(scene));
+fn draw_lists(canvas: &mut Canvas, area: Rect, scene: &Scene, followed: Option<&Query>, heights: &ListHeights) -> Rect {
     let visible = visible_queries(scene, followed, heights.queries);
     let rest = draw_list(canvas, area, scene, &visible, followed);
     let rest = incoming::draw(canvas, rest, scene, heights.incoming);

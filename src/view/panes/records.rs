@@ -221,10 +221,10 @@ pub(crate) fn format_content(scene: &Scene, record: &RecordEntry, width: usize) 
 }
 
 pub(crate) fn record_style(scene: &Scene, record: &RecordEntry) -> Style {
-    if record.is_highlighted(scene.now) {
-        scene.theme.good.patch(scene.theme.strong)
-    } else if scene.state.is_unsent(record) {
+    if scene.state.is_unsent(record) {
         scene.theme.mark
+    } else if record.is_highlighted(scene.now) {
+        scene.theme.good.patch(scene.theme.strong)
     } else if record.is_expired(scene.now) {
         scene.theme.quiet
     } else {

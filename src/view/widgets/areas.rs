@@ -26,6 +26,8 @@ pub(crate) const TABLE_OVERHEAD: u16 = FRAME_HEIGHT + 1;
 /// The routing table never pushes the Peers pane below this number of peers.
 const MIN_VISIBLE_PEERS: u16 = 3;
 const MIN_RECORDS_HEIGHT: u16 = TABLE_OVERHEAD + 1;
+/// The Peers pane gets rows for this node's address only if the preview of the records keeps this height.
+const MIN_RECORDS_HEIGHT_BESIDE_ADDRESS: u16 = TABLE_OVERHEAD + 4;
 const MIN_REQUESTS_HEIGHT: u16 = TABLE_OVERHEAD + 6;
 /// Below this height, a script's card takes the lines of the footer and of the notices.
 const MIN_HEIGHT_FOR_CARD_AND_FOOTER: u16 = 30;
@@ -204,7 +206,7 @@ impl PaneAreas {
 
     /// Adds the preview of the records, if both lists keep their least heights.
     ///
-    /// Spare rows go to the routing table, then to this node's address in the Peers pane, and then to future peers.
+    /// Spare rows go to the routing table, then to future peers, and then to the `address` rows of the Peers pane.
     pub(crate) fn with_records(mut self, peers: RangeInclusive<u16>, address: u16, table: RangeInclusive<u16>) -> Self {
         let column = self.peers.union(self.buckets);
         let room = column.height.saturating_sub(MIN_RECORDS_HEIGHT);
@@ -213,9 +215,11 @@ impl PaneAreas {
             return self;
         }
 
-        let room = room - table_height;
-        let has_address = peers.start() + address <= room;
-        let peers_height = if has_address { room.min(peers.end() + address) } else { *peers.start() };
+        let mut peers_height = (room - table_height).min(*peers.end());
+        let room_with_address = (column.height - table_height).saturating_sub(MIN_RECORDS_HEIGHT_BESIDE_ADDRESS);
+        if peers.start() + address <= room_with_address {
+            peers_height = peers_height.max(room_with_address.min(peers.end() + address));
+        }
         let (peers, rest) = split_top(column, peers_height);
         self.peers = peers;
         (self.buckets, self.records) = split_top(rest, table_height);

@@ -54,13 +54,23 @@ pub(crate) struct Canvas<'a, 'b> {
     pub(crate) borrowed_rows: u16,
     /// Whether the picture has too few rows to show all that matters.
     pub(crate) lacks_rows: bool,
+    /// Whether the header has shown this node's address, so that the Peers pane need not.
+    pub(crate) has_own_address: bool,
     /// The meaning of each glyph that has been drawn, with the area of its pane. `?` lists them.
     pub(crate) glyphs: Vec<(Rect, LegendEntry)>,
 }
 
 impl<'a, 'b> Canvas<'a, 'b> {
     pub(crate) fn new(frame: &'a mut Frame<'b>, layout: Layout) -> Self {
-        Self { frame, layout, drawn: FrameInfo::default(), borrowed_rows: 0, lacks_rows: false, glyphs: Vec::new() }
+        Self {
+            frame,
+            layout,
+            drawn: FrameInfo::default(),
+            borrowed_rows: 0,
+            lacks_rows: false,
+            has_own_address: false,
+            glyphs: Vec::new(),
+        }
     }
 
     pub(crate) fn render_widget(&mut self, widget: impl Widget, area: Rect) {

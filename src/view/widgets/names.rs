@@ -144,7 +144,26 @@ pub(crate) fn in_sentence(scene: &Scene, peers: &[PeerId]) -> String {
     if peers.len() > MAX_NAMED {
         return format_peer_count(peers.len());
     }
-    let names: Vec<String> = peers.iter().map(|peer| short(scene, peer)).collect();
+    join_with_and(&peers.iter().map(|peer| short(scene, peer)).collect::<Vec<_>>())
+}
+
+/// Like [`in_sentence`], but if this node is among the nodes, the list starts with `own_name`.
+pub(crate) fn with_this_node(scene: &Scene, nodes: &[PeerId], own_name: &str) -> String {
+    let others: Vec<PeerId> = nodes.iter().copied().filter(|peer| *peer != scene.state.session.peer).collect();
+    match others.len() {
+        0 => own_name.to_owned(),
+        count if count == nodes.len() => in_sentence(scene, &others),
+        2..=MAX_NAMED => format!("{own_name}, {}", in_sentence(scene, &others)),
+        _ => format!("{own_name} and {}", in_sentence(scene, &others)),
+    }
+}
+
+/// Returns what a provider record points to: "you", the ID of the only provider, or else "a provider".
+pub(crate) fn pointee(scene: &Scene, only_provider: Option<PeerId>) -> String {
+    only_provider.map_or_else(|| "a provider".to_owned(), |peer| Label::short_or_you(scene, &peer).id)
+}
+
+fn join_with_and(names: &[String]) -> String {
     match names.split_last() {
         Some((last, [])) => last.clone(),
         Some((last, others)) => format!("{} and {last}", others.join(", ")),

@@ -39,6 +39,21 @@ impl QueryScore<'_> {
         format!("{}{}", self.population, if self.closest_count == 1 { "" } else { "s" })
     }
 
+    /// Leaves out the records that providers keep of themselves. One of the closest nodes would hold it anyway.
+    #[must_use]
+    pub fn without_providers(mut self, query: &Query, local_peer: &PeerId) -> Self {
+        let Some(truth) = &query.truth else { return self };
+        let is_distant_provider = |peer: &&PeerId| query.providers.contains(peer) && !truth.closest.contains(peer);
+        for provider in truth.holders.iter().filter(is_distant_provider) {
+            if provider == local_peer {
+                self.is_local_holder = false;
+            } else {
+                self.holders = self.holders.saturating_sub(1);
+            }
+        }
+        self
+    }
+
     /// Describes how many other nodes hold a copy, and whether this node holds one.
     pub fn format_copies(&self) -> String {
         if self.holders == 0 {

@@ -3,10 +3,12 @@
 //! A holder has confirmed the value in question, and is not known to have lost it. A demo network knows the stores of
 //! its own nodes instead.
 
+mod providers;
 mod sightings;
 #[cfg(test)]
 mod tests;
 
+pub use providers::{Providers, Provision};
 pub use sightings::Sightings;
 
 use std::{
@@ -224,7 +226,23 @@ impl State {
         sighting: &Sighting,
         now: Timestamp,
     ) -> NodeHolding {
-        let (at, seen) = sighting.about(subject, self.session.peer);
+        let checked = self.judge_news(log, id, sighting, sighting.about(subject), now);
+        // Once a confirmation is out of date, a later announcement is all that is known.
+        match sighting.announcement(subject, self.session.peer) {
+            Some(sent) if checked.holding == Holding::Unchecked => self.judge_news(log, id, sighting, sent, now),
+            _ => checked,
+        }
+    }
+
+    /// Returns what was `seen` on a peer at some time, unless the peer has been away or the copy has expired since.
+    fn judge_news(
+        &self,
+        log: &RecordLog,
+        id: &PeerId,
+        sighting: &Sighting,
+        (at, seen): (Timestamp, NodeHolding),
+        now: Timestamp,
+    ) -> NodeHolding {
         let peer = self.peers.get(id);
         let expired_at = sighting.expires_at.filter(|time| *time <= now);
         // A demo node republishes without a report while another node is selected.

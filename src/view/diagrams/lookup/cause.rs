@@ -63,7 +63,7 @@ pub(super) fn explain_failure(scene: &Scene, query: &Query, lookup: &Lookup) -> 
     } else if unresponsive.len() >= lookup.num_results {
         "the closest peers did not respond".to_owned()
     } else if !unresponsive.is_empty() {
-        let finding = if query.kind == Kind::Providers { "returned none" } else { "have no copy" };
+        let finding = if query.kind == Kind::Providers { "named no provider" } else { "have no copy" };
         format!("{} did not respond, and the other close peers {finding}", names::in_sentence(scene, &unresponsive))
     } else if query.kind == Kind::Providers {
         "no close peer returned a provider".to_owned()

@@ -357,7 +357,7 @@ impl<'a> Diagram<'a> {
         };
 
         let referrer = peer.referrer.map(|referrer| names::id(scene, &referrer));
-        let referrer_style = if mark == Mark::Unused { theme.quiet } else { Style::new() };
+        let referrer_style = if matches!(mark, Mark::Unused | Mark::NotNeeded) { theme.quiet } else { Style::new() };
         let hop = usize::from(peer.depth) + 1;
         match layout.tree {
             Some(tree) if tree.is_tight() => pen.print(tree.glyph_x(hop), &[Span::styled(label.trim_end(), style)]),

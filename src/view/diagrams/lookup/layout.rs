@@ -88,21 +88,28 @@ impl Layout {
         let narrowest = needs.label_width.min(needs.name_width + MIN_CLAIM_ROOM).max(needs.name_width + 1);
         let name_widths = (narrowest..=needs.label_width).rev();
         let mut wider = name_widths.map(|name_width| Self::with_name_width(needs, name_width, width));
-        wider.find(|layout| layout.result.end <= width && layout.explains_as_much_as(&plain)).unwrap_or(plain)
+        wider
+            .find(|layout| layout.result.end <= width && layout.explains_as_much_as(&plain, needs.short_result_width))
+            .unwrap_or(plain)
     }
 
     /// Adds the ranks, unless they would displace a name or a column that explains the lookup.
     pub(super) fn with_ranks_if_room(self, needs: Needs, width: usize) -> Self {
         let ranked = Self::diagram(Needs { has_ranks: true, ..needs }, width);
         let keeps_names = ranked.name_width == self.name_width && ranked.name.is_empty() == self.name.is_empty();
-        if keeps_names && ranked.result.end <= width && ranked.explains_as_much_as(&self) { ranked } else { self }
+        if keeps_names && ranked.result.end <= width && ranked.explains_as_much_as(&self, needs.result_width) {
+            ranked
+        } else {
+            self
+        }
     }
 
-    fn explains_as_much_as(&self, other: &Self) -> bool {
+    /// Returns whether this layout has the same columns as `other`, and as much room for results up to `result_width`.
+    fn explains_as_much_as(&self, other: &Self, result_width: usize) -> bool {
         let columns = |layout: &Self| {
             [layout.tree.is_none(), layout.hash.is_empty(), layout.via.is_empty(), layout.chain.is_empty()]
         };
-        columns(self) == columns(other) && self.result.len() >= other.result.len()
+        columns(self) == columns(other) && self.result.len() >= other.result.len().min(result_width)
     }
 
     fn with_name_width(needs: Needs, name_width: usize, width: usize) -> Self {

@@ -300,13 +300,7 @@ fn recipients_phrase(scene: &Scene, query: &Query, lookup: &Lookup, count: usize
 }
 
 fn list_with_self(scene: &Scene, nodes: &[PeerId]) -> String {
-    let others: Vec<PeerId> = nodes.iter().copied().filter(|peer| *peer != scene.state.session.peer).collect();
-    match others.len() {
-        0 => "this node".to_owned(),
-        count if count == nodes.len() => names::in_sentence(scene, &others),
-        2..=MAX_NAMED => format!("this node, {}", names::in_sentence(scene, &others)),
-        _ => format!("this node and {}", names::in_sentence(scene, &others)),
-    }
+    names::with_this_node(scene, nodes, "this node")
 }
 
 /// Capitalizes a text and ends it with a period.
@@ -397,7 +391,6 @@ fn is_left_out_as_provider(scene: &Scene, query: &Query) -> bool {
 
 fn explain_end(query: &Query, lookup: &Lookup, end: LookupEnd) -> String {
     let unresponsive = cause::unresponsive_closest(lookup).len();
-    let is_about_record = !matches!(query.kind, Kind::Closest | Kind::Bootstrap);
     match end {
         _ if !lookup.left_behind.is_empty() => {
             format!("The lookup ended without waiting for {}.", pluralize(lookup.left_behind.len(), "peer"))
@@ -405,7 +398,9 @@ fn explain_end(query: &Query, lookup: &Lookup, end: LookupEnd) -> String {
         LookupEnd::TimedOut => "The lookup timed out.".to_owned(),
         LookupEnd::EndedEarly => explain_early_end(query).to_owned(),
         LookupEnd::NoPeersLeft if lookup.peers.is_empty() => "There was no peer to query.".to_owned(),
-        LookupEnd::NoPeersLeft if is_about_record && lookup.closest_responders().count() == lookup.peers.len() => {
+        LookupEnd::NoPeersLeft
+            if query.kind == Kind::Put && lookup.closest_responders().count() == lookup.peers.len() =>
+        {
             format!("With fewer than {} (k) peers, every record belongs on all of them.", lookup.num_results)
         }
         LookupEnd::NoPeersLeft => "The lookup ended because it had queried every known peer.".to_owned(),

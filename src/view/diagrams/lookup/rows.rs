@@ -3,8 +3,10 @@
 use std::{cmp::Reverse, collections::HashSet};
 
 use super::{
-    cause, closest_responder, referral_path,
-    status::{self, Mark, Status},
+    cause, closest_responder,
+    records::record_statuses,
+    referral_path,
+    status::{Mark, Status},
 };
 use crate::{
     script::guess::Guess,
@@ -16,11 +18,15 @@ use crate::{
 };
 use kadscope_engine::{
     dht::{Distance, Kind, PeerId},
+    event::RecordKind,
     state::{
         Lookup, Query,
         queries::lookup::{LookupPeer, PeerStage},
     },
 };
+
+/// This many providers keep their rows for as long as the path does. More would crowd out the holders.
+const MAX_FAVORED_PROVIDERS: usize = 2;
 
 /// When lines run out, rows are folded in this order.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
@@ -73,7 +79,7 @@ pub(super) struct Rows<'a> {
 
 impl<'a> Rows<'a> {
     pub(super) fn new(scene: &Scene, query: &Query, lookup: &'a Lookup) -> Self {
-        let mut records = status::record_statuses(scene, query, lookup);
+        let mut records = record_statuses(scene, query, lookup);
         let own_status = records.remove(&scene.state.session.peer);
         let next = next_peers(scene, query);
         let is_guessed = scene.hides.next_step && query.finished.is_none();
@@ -129,8 +135,9 @@ impl<'a> Rows<'a> {
         }
         rows.sort(scene, lookup);
         if scene.ui.top_page().is_none() {
-            rows.peers.retain(|row| row.importance >= Importance::Cause || row.status.words != status::NOT_NEEDED);
+            rows.peers.retain(|row| row.importance >= Importance::Cause || row.status.mark != Mark::NotNeeded);
         }
+        rows.mark_providers(scene, query);
         let unranked = || rows.peers.iter().filter(|row| row.is_below_divider && row.rank.is_none());
         rows.needs_long_label = unranked().next().is_some();
         rows.failure_count = unranked().filter(|row| row.was_queried()).count();
@@ -182,6 +189,34 @@ impl<'a> Rows<'a> {
             if let Some(status) = status {
                 row.status = status;
             }
+        }
+    }
+
+    /// Marks the providers among the rows. An open or failed request to a provider matters more, and keeps its mark.
+    fn mark_providers(&mut self, scene: &Scene, query: &Query) {
+        let providers = scene.providers(RecordKind::for_query(query.kind), &query.key);
+        let status = Status::new(Mark::Provider, "provides it");
+        let is_uneventful = |mark: Mark| {
+            matches!(
+                mark,
+                Mark::Unused
+                    | Mark::NotNeeded
+                    | Mark::Responded
+                    | Mark::Holder
+                    | Mark::Sent
+                    | Mark::FormerHolder
+                    | Mark::TooSlow
+            )
+        };
+        let rows = self.peers.iter_mut().filter(|row| providers.is_active(&row.id) && is_uneventful(row.status.mark));
+        for (index, row) in rows.enumerate() {
+            row.status = status.clone();
+            if index < MAX_FAVORED_PROVIDERS && row.was_queried() {
+                row.importance = row.importance.max(Importance::Path);
+            }
+        }
+        if providers.is_active(&scene.state.session.peer) {
+            self.own_status = Some(status);
         }
     }
 
@@ -301,7 +336,7 @@ impl PeerRow<'_> {
             Mark::Failed | Mark::Lost if self.is_below_divider => Importance::Notable,
             _ if self.rank.is_some() => Importance::Closest,
             Mark::Unused if is_unqueried => Importance::Unqueried,
-            Mark::Unused => Importance::Unneeded,
+            Mark::Unused | Mark::NotNeeded => Importance::Unneeded,
             _ => Importance::Queried,
         }
     }
@@ -337,7 +372,7 @@ pub(crate) fn highlighted_path(scene: &Scene, query: &Query) -> Vec<PeerId> {
         return Vec::new();
     }
     let Some(lookup) = query.lookup() else { return Vec::new() };
-    let records = status::record_statuses(scene, query, lookup);
+    let records = record_statuses(scene, query, lookup);
     let next = next_peers(scene, query);
     let selected = match scene.ui.selected_page_row() {
         Some(Row::Peer(peer)) => lookup.peer(&peer),

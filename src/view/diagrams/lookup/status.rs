@@ -1,41 +1,29 @@
 //! What became of a peer in a lookup: a few words, and a glyph that groups them.
 
-use std::{borrow::Cow, collections::HashMap};
+use std::borrow::Cow;
 
 use ratatui::style::Style;
 
 use super::format_oddities;
 use crate::{
     script::guess::Guess,
-    view::{
-        Scene,
-        theme::Theme,
-        widgets::{names, query_status::quote_value},
-    },
+    view::{Scene, theme::Theme, widgets::names},
 };
 use kadscope_engine::{
     dht::{Failure, Kind, PeerId},
-    event::{RecordKind, StoreCheck},
     state::{
-        FoundValue, Lookup, PeerStatus, Query,
+        Lookup, PeerStatus, Query,
         demo::NodeRole,
-        queries::lookup::{LookupEnd, LookupPeer, PeerStage, StoreStatus},
-        records::{
-            RecordIdentity,
-            holders::{Holding, Subject},
-        },
+        queries::lookup::{LookupEnd, LookupPeer, PeerStage},
     },
 };
-
-const MAX_VALUE_WIDTH: usize = 18;
-pub(super) const NOT_NEEDED: &str = "not needed";
-const KNOWS_PROVIDER: &str = "knows a provider";
-const RETURNED_NONE: &str = "returned none";
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) enum Mark {
     /// The peer was not queried, or its response did not matter.
     Unused,
+    /// The request was still open when enough closer peers had responded.
+    NotNeeded,
     Next,
     Waiting,
     /// The lookup ended without the peer, which has sent nothing since.
@@ -43,6 +31,7 @@ pub(crate) enum Mark {
     /// The lookup ended without the peer, whose response came later.
     TooSlow,
     Responded,
+    Provider,
     Holder,
     Sent,
     FormerHolder,
@@ -64,11 +53,12 @@ pub(crate) enum Mark {
 impl Mark {
     pub(super) fn glyph(self) -> &'static str {
         match self {
-            Self::Unused | Self::CrowdedOut => "·",
+            Self::Unused | Self::NotNeeded | Self::CrowdedOut => "·",
             Self::Next => "▸",
             Self::Waiting | Self::TooSlow => "◐",
             Self::Silent => "∅",
             Self::Responded | Self::FormerHolder => "●",
+            Self::Provider => "★",
             Self::Holder => "■",
             Self::Sent => "▣",
             Self::Missed => "▨",
@@ -89,11 +79,12 @@ impl Mark {
 
     pub(super) fn style(self, theme: &Theme) -> Style {
         match self {
-            Self::Unused => theme.quiet,
+            Self::Unused | Self::NotNeeded => theme.quiet,
             Self::Next | Self::Waiting | Self::Silent | Self::TooSlow | Self::CrowdedOut => theme.active,
             Self::Responded | Self::FormerHolder | Self::Right => theme.good,
             Self::Holder | Self::Sent | Self::Missed => theme.mark,
             Self::OtherValue | Self::Failed | Self::Lost | Self::Liar | Self::Sybil | Self::Wrong => theme.bad,
+            Self::Provider => theme.strong,
             Self::Guessed => theme.strong_accent,
         }
     }
@@ -104,20 +95,32 @@ pub(crate) struct Status {
     pub(crate) mark: Mark,
     /// A final `°` marks what only a demo network can know.
     pub(super) words: Cow<'static, str>,
+    short_words: Option<Cow<'static, str>>,
 }
 
 impl Status {
     pub(super) fn new(mark: Mark, words: impl Into<Cow<'static, str>>) -> Self {
-        Self { mark, words: words.into() }
+        Self { mark, words: words.into(), short_words: None }
+    }
+
+    fn or_short(self, words: impl Into<Cow<'static, str>>) -> Self {
+        Self { short_words: Some(words.into()), ..self }
+    }
+
+    /// Returns the status of a node that holds a provider record. Among several providers, a lookup cannot tell whose.
+    pub(super) fn pointing_to(scene: &Scene, only_provider: Option<PeerId>) -> Self {
+        let pointee = names::pointee(scene, only_provider);
+        let short = if only_provider.is_some() { &pointee } else { "provider" };
+        Self::new(Mark::Holder, format!("points to {pointee}")).or_short(format!("→ {short}"))
+    }
+
+    pub(super) fn naming_no_provider(mark: Mark) -> Self {
+        Self::new(mark, "named no provider").or_short("no provider")
     }
 
     /// Returns the words for a narrow column.
     pub(super) fn short_words(&self) -> &str {
-        match &*self.words {
-            KNOWS_PROVIDER => "knows one",
-            RETURNED_NONE => "named none",
-            words => words,
-        }
+        self.short_words.as_ref().unwrap_or(&self.words)
     }
 
     /// Returns the state of the lookup's request to a peer.
@@ -137,7 +140,7 @@ impl Status {
             PeerStage::Dialing if !is_over => Self::new(Mark::Waiting, "connecting"),
             _ if !is_over => Self::new(Mark::Waiting, "waiting"),
             _ if matches!(lookup.end_reason, None | Some(LookupEnd::ClosestResponded)) => {
-                Self::new(Mark::Unused, NOT_NEEDED)
+                Self::new(Mark::NotNeeded, "not needed")
             }
             _ => Self::new(Mark::Unused, "abandoned"),
         }
@@ -164,7 +167,11 @@ impl Status {
             (Some(Mark::Sybil), _) => Self::new(Mark::Sybil, "sybil°"),
             (Some(mark), _) => Self::new(mark, "liar°"),
             (None, Kind::Get) if is_empty => Self::new(Mark::Responded, "no value"),
-            (None, Kind::Providers) if is_empty => Self::new(Mark::Responded, RETURNED_NONE),
+            // A peer may leave out the provider that is asking.
+            (None, Kind::Providers) if is_empty && query.providers.contains(&scene.state.session.peer) => {
+                Self::new(Mark::Responded, "named no other").or_short("no other")
+            }
+            (None, Kind::Providers) if is_empty => Self::naming_no_provider(Mark::Responded),
             (None, _) => Self::new(Mark::Responded, "responded"),
         }
     }
@@ -215,106 +222,6 @@ pub(super) fn attacker(scene: &Scene, query: &Query, peer: &PeerId) -> Option<Ma
         NodeRole::Liar => Some(Mark::Liar),
         NodeRole::Honest | NodeRole::Unreachable => None,
     }
-}
-
-/// Returns the status of each node that has the record or was sent it, including this node.
-pub(crate) fn record_statuses(scene: &Scene, query: &Query, lookup: &Lookup) -> HashMap<PeerId, Status> {
-    let mut statuses = HashMap::new();
-    if scene.hides.holders {
-        return statuses;
-    }
-
-    let local_peer = scene.state.session.peer;
-    let best_value = query.best_value().map(|(value, _)| value);
-    for FoundValue { value, holders } in &query.values {
-        let mark = if Some(&value[..]) == best_value { Mark::Holder } else { Mark::OtherValue };
-        let status = Status::new(mark, format!("has {}", quote_value(query, value, MAX_VALUE_WIDTH)));
-        statuses.extend(holders.iter().map(|holder| (holder.unwrap_or(local_peer), status.clone())));
-    }
-    for peer in lookup.peers.values() {
-        statuses.extend(store_status(query, peer).map(|status| (peer.id, status)));
-    }
-    let best_copy = query.copies.as_ref().and_then(|copies| copies.best_value(&query.key, query.wall_clock_start));
-    for copy in query.copies.iter().flat_map(|copies| &copies.closest).filter(|copy| copy.failure.is_none()) {
-        let (mark, words) = match (copy.value.as_deref(), best_copy) {
-            (Some(value), Some(best)) if value != best => (Mark::OtherValue, "other value"),
-            _ if copy.has_record && query.kind == Kind::ProviderCopies => (Mark::Holder, KNOWS_PROVIDER),
-            _ if copy.has_record => (Mark::Holder, "has a copy"),
-            _ if query.kind == Kind::ProviderCopies => (Mark::Responded, RETURNED_NONE),
-            _ => (Mark::Responded, "no copy"),
-        };
-        statuses.insert(copy.peer, Status::new(mark, words));
-    }
-    let has_own_copy = query.copies.as_ref().is_some_and(|copies| copies.is_stored_locally)
-        || (query.store_requests > 0 || query.deferral.is_some()) && scene.state.holds_own_copy(query);
-    if has_own_copy {
-        statuses.insert(local_peer, Status::new(Mark::Holder, "own copy"));
-    } else if query.providers.iter().any(|provider| held_provider_record(scene, query, *provider)) {
-        statuses.insert(local_peer, Status::new(Mark::Holder, KNOWS_PROVIDER));
-    }
-
-    // The query may have ended long ago, and only a node that still holds the record keeps its mark.
-    let holders = scene.holders(Subject::new(RecordKind::for_query(query.kind), &query.key));
-    let is_replaced = best_value.zip(scene.state.records.find_value(&query.key)).is_some_and(|(found, own)| {
-        query.finished.is_some() && own.changed_at > query.finished && own.value.as_deref() != Some(found)
-    });
-    let is_real_announcement = query.kind.is_provide() && !scene.demo.exists();
-    for (peer, status) in statuses.iter_mut().filter(|(_, status)| status.mark == Mark::Holder) {
-        if query.kind.stores()
-            && let Some(mark) = attacker(scene, query, peer)
-        {
-            *status = Status::new(mark, "discarded°");
-        } else if scene.has_stopped_since(peer, query) {
-            *status = Status::new(Mark::Lost, "now stopped");
-        } else if is_replaced {
-            *status = Status::new(Mark::FormerHolder, "had it");
-        } else if query.kind.is_provide() && scene.state.ignores_announcement(query, peer) {
-            *status = Status::new(Mark::Responded, "ignores it");
-        } else if *peer != local_peer && (query.finished.is_some() || query.kind.is_provide()) {
-            *status = match holders.get(peer) {
-                Holding::Copy if is_real_announcement => Status::new(Mark::Holder, KNOWS_PROVIDER),
-                Holding::Nothing if is_real_announcement => Status::new(Mark::FormerHolder, RETURNED_NONE),
-                Holding::Copy => continue,
-                Holding::Gone => Status::new(Mark::Lost, "now gone"),
-                Holding::OtherValue => Status::new(Mark::FormerHolder, "outdated"),
-                Holding::Expired(_) => Status::new(Mark::FormerHolder, "expired"),
-                _ if query.kind.is_provide() => Status::new(Mark::Sent, "sent"),
-                Holding::Sent | Holding::Nothing | Holding::Unchecked => Status::new(Mark::FormerHolder, "had it"),
-            };
-        }
-    }
-    statuses
-}
-
-fn held_provider_record(scene: &Scene, query: &Query, provider: PeerId) -> bool {
-    let record = scene.state.records.find(&RecordIdentity::new(query.key.clone(), Some(provider)));
-    record.is_some_and(|record| record.first_arrived_at <= Some(query.started))
-}
-
-fn store_status(query: &Query, peer: &LookupPeer) -> Option<Status> {
-    // Asking a peer what it holds is more reliable than its acknowledgment.
-    let check = query.store_checks.as_ref().and_then(|checks| checks.get(&peer.id));
-    let may_have_arrived = matches!(peer.failure, Some(Failure::TimedOut | Failure::Closed | Failure::ClosedThere));
-    let (mark, words) = match (check, peer.store_status) {
-        (Some(StoreCheck::Same), _) => (Mark::Holder, "stored it"),
-        (Some(StoreCheck::Different), _) => (Mark::OtherValue, "other value"),
-        (None | Some(StoreCheck::Unknown), Some(StoreStatus::Failed)) if may_have_arrived => {
-            (Mark::Unused, "unconfirmed")
-        }
-        (Some(StoreCheck::Missing), _) | (_, Some(StoreStatus::Failed | StoreStatus::NotSent)) => {
-            (Mark::Failed, "not stored")
-        }
-        (_, Some(StoreStatus::Done)) if query.kind.is_provide() => (Mark::Holder, "sent"),
-        (_, Some(StoreStatus::Done)) if query.unchecked.contains(&peer.id) => (Mark::Responded, "unchecked"),
-        (_, Some(StoreStatus::Done)) => (Mark::Holder, "stored it"),
-        (_, Some(StoreStatus::Pending)) if query.finished.is_some() => (Mark::Unused, "unconfirmed"),
-        (_, Some(StoreStatus::Pending)) => (Mark::Waiting, "storing"),
-        (_, None) if query.kind == Kind::Providers && peer.has_record && !peer.is_late => {
-            (Mark::Holder, KNOWS_PROVIDER)
-        }
-        (_, None) => return None,
-    };
-    Some(Status::new(mark, words))
 }
 
 /// Returns what went wrong with a peer, if anything did.

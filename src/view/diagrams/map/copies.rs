@@ -1,25 +1,28 @@
-//! Where the copies of a record are, and the sentence that says whether it is safe.
+//! Where the copies of a record are, where they ought to be, and who provides its key.
+
+mod wording;
 
 use std::collections::BTreeMap;
 
-use super::{census::Census, mark::Mark, tree::Bracket};
+use super::{census::Census, mark::Mark};
 use crate::{
     ui::lists::node_list::SortTarget,
     view::{
         Scene,
-        diagrams::lookup::status::{self, Status},
-        widgets::{names, page_writer::Answer, text},
+        diagrams::lookup::{
+            record_statuses,
+            status::{self, Status},
+        },
     },
 };
 use kadscope_engine::{
     dht::PeerId,
     event::RecordKind,
-    format::{inflect, pluralize},
     state::{
         Query,
         demo::NodeRole,
         queries::lookup::PeerStage,
-        records::holders::{Evidence, Holders, Holding, Subject},
+        records::holders::{Evidence, Holders, Holding, Providers, Provision, Subject},
     },
 };
 
@@ -27,6 +30,7 @@ pub(super) struct Copies<'a> {
     scene: &'a Scene<'a>,
     target: &'a SortTarget,
     evidence: Evidence,
+    providers: Providers,
     /// What each checked node holds, including this one.
     holdings: BTreeMap<PeerId, Holding>,
     /// The k closest nodes that could store the record, closest first.
@@ -48,7 +52,8 @@ impl<'a> Copies<'a> {
         let checked = holdings.filter(|(_, holding)| !matches!(holding, Holding::Gone | Holding::Unchecked));
         let holdings = checked.chain(own.map(|holding| (state.session.peer, holding))).collect();
 
-        let mut copies = Self { scene, target, evidence, holdings, closest: Vec::new(), is_storing };
+        let providers = scene.providers(target.kind, &target.key);
+        let mut copies = Self { scene, target, evidence, providers, holdings, closest: Vec::new(), is_storing };
         copies.closest = if demo.exists() { copies.closest_demo_nodes() } else { copies.closest_peers(census, query) };
         copies
     }
@@ -65,6 +70,7 @@ impl<'a> Copies<'a> {
         let is_sender = self.is_storing
             || own_index.is_some_and(|index| demo.publishers(key).contains(&index))
             || demo.provider_holders(key, &state.session.peer).next().is_some()
+            || self.providers.is_active(&state.session.peer)
             || demo.holders(*kind, key).next().is_none();
         let closest = demo.closest(position, state.session.k, is_sender.then_some(&state.session.peer));
         closest.into_iter().map(|index| demo.nodes[index].peer).collect()
@@ -100,7 +106,15 @@ impl<'a> Copies<'a> {
         })
     }
 
+    /// Returns the providers that get a mark, which is that of their fault if they are gone.
+    pub(super) fn marked_providers(&self) -> impl Iterator<Item = PeerId> {
+        self.providers.with(Provision::Active).chain(self.providers.with(Provision::Gone))
+    }
+
     pub(super) fn own_mark(&self) -> Option<Mark> {
+        if self.providers.is_active(&self.scene.state.session.peer) {
+            return Some(Mark::Provider);
+        }
         match self.holdings.get(&self.scene.state.session.peer)? {
             Holding::Copy if self.target.kind == RecordKind::Provider => Some(Mark::ProviderHolder),
             Holding::Copy => Some(Mark::Holder),
@@ -152,8 +166,7 @@ impl<'a> Copies<'a> {
                 && lookup.peer(peer).is_none()
                 && self.vacancy_mark(peer) == Mark::Missing
         };
-        status::record_statuses(self.scene, query, lookup).into_iter().any(is_gone)
-            || self.closest.iter().any(is_new_gap)
+        record_statuses(self.scene, query, lookup).into_iter().any(is_gone) || self.closest.iter().any(is_new_gap)
     }
 
     fn is_checked(&self, peer: &PeerId) -> bool {
@@ -189,184 +202,4 @@ impl<'a> Copies<'a> {
             Mark::Unchecked
         }
     }
-
-    /// Returns the word that sets the closest nodes apart from even closer ones, with a blank before it.
-    fn qualifier(&self, closer_faults: &[Mark]) -> &'static str {
-        if !self.scene.demo.exists() {
-            " known"
-        } else if closer_faults.iter().any(|fault| matches!(fault, Mark::Sybil | Mark::Liar)) {
-            " honest"
-        } else if closer_faults.contains(&Mark::Unreachable) {
-            " reachable"
-        } else if closer_faults.iter().any(|fault| matches!(fault, Mark::Stopped | Mark::Silent)) {
-            " running"
-        } else if self.is_this_node_skipped() {
-            " other"
-        } else {
-            ""
-        }
-    }
-
-    /// Returns whether this node would be one of the closest, if it did not leave itself out as the sender.
-    fn is_this_node_skipped(&self) -> bool {
-        let state = self.scene.state;
-        let is_farther = |peer: &PeerId| {
-            state.peers.position(peer).distance(&self.target.position) > state.position.distance(&self.target.position)
-        };
-        !self.closest.contains(&state.session.peer) && self.closest.last().is_some_and(is_farther)
-    }
-
-    pub(super) fn bracket(&self, closer_faults: &[Mark]) -> Bracket {
-        let total = self.closest.len();
-        let held = self.count_closest(|peer| self.has_copy(peer));
-        let qualifier = self.qualifier(closer_faults);
-        let subject = match qualifier {
-            " other" => format!("{total} closest besides you"),
-            _ if self.is_this_node_skipped() => format!("{total} closest{qualifier} peers"),
-            _ => format!("{total} closest{qualifier}"),
-        };
-        let unchecked = self.count_closest(|peer| !self.is_checked(peer));
-        if held == 0 && (!self.is_expected() || unchecked > 0) {
-            return Bracket { subject, labels: Vec::new(), is_warning: false };
-        }
-
-        let share = match held {
-            0 => "none".to_owned(),
-            2.. if held == total => "all".to_owned(),
-            _ => held.to_string(),
-        };
-        let is_current = self.evidence == Evidence::Complete;
-        let labels = if self.evidence == Evidence::Sent {
-            vec![format!("{subject}: sent to {share}")]
-        } else if self.target.kind == RecordKind::Provider {
-            let verb = if is_current { inflect(held, "knows", "know") } else { "knew" };
-            let mut labels = vec![format!("{subject}: {share} {verb} a provider")];
-            if qualifier.is_empty() {
-                labels.push(format!("{held} of {total} {verb} a provider"));
-            }
-            labels
-        } else {
-            let verb = if is_current { inflect(held, "has", "have") } else { "had" };
-            vec![format!("{subject}: {share} {verb} it")]
-        };
-        Bracket { subject, labels, is_warning: self.is_expected() && held + unchecked < total }
-    }
-
-    /// Says whether the record is safe. `name` is the quoted key.
-    pub(super) fn answer(&self, name: &str, closer_faults: &[Mark]) -> Answer {
-        let subject = match self.target.kind {
-            RecordKind::Value if self.scene.demo.is_update_lost(&self.target.key) => format!("An old value of {name}"),
-            RecordKind::Value if self.evidence == Evidence::Complete && self.other_value_count() > 0 => {
-                format!("The latest {name}")
-            }
-            RecordKind::Value => name.to_owned(),
-            RecordKind::Provider => format!("A provider record of {name}"),
-        };
-        let other_count = self.holders().count() - usize::from(self.has_own_copy());
-        let headline = match self.evidence {
-            _ if self.scene.hides.holders => format!("The copies of {name} are hidden until you answer."),
-            _ if other_count > 0 => self.describe_spread(&subject, closer_faults),
-            _ if self.is_storing => format!("{subject} has not reached another node yet."),
-            Evidence::Complete if self.scene.demo.guests.servers().next().is_some() => {
-                format!("{subject} is on no other demo node.")
-            }
-            Evidence::Complete if self.has_own_copy() => format!("{subject} is only on this node."),
-            Evidence::Complete if self.is_lost() => format!("{subject} is lost: every node that held it has stopped."),
-            Evidence::Complete => format!("{subject} is not stored on any demo node."),
-            _ if self.has_own_copy() => format!("{subject} is on this node. No peer is known to have a copy now."),
-            _ => format!("{subject} is not known to be stored anywhere."),
-        };
-
-        let mut remarks: Vec<String> = self.describe_other_values().into_iter().collect();
-        remarks.extend(self.describe_newcomers());
-        remarks.extend(describe_faults(closer_faults));
-        let unchecked = self.count_closest(|peer| !self.is_checked(peer));
-        if unchecked > 0 && self.target.kind == RecordKind::Value && !self.scene.hides.holders && !self.is_storing {
-            let verb = inflect(unchecked, "was", "were");
-            remarks.push(format!("{} {verb} not checked.", pluralize(unchecked, "close peer")));
-        }
-        Answer::new(headline, remarks.join(" "))
-    }
-
-    fn describe_other_values(&self) -> Option<String> {
-        let count = self.other_value_count();
-        let verb = if self.evidence == Evidence::Complete { inflect(count, "has", "have") } else { "had" };
-        (count > 0).then(|| format!("{} {verb} a different value.", pluralize(count, "node")))
-    }
-
-    /// Names the closest nodes that lack the record because they started after it was stored.
-    fn describe_newcomers(&self) -> Option<String> {
-        let demo = self.scene.demo;
-        let is_newcomer = |index| demo.started_after_record(index, self.target.kind, &self.target.key);
-        let is_empty = |peer: &PeerId| self.holdings.get(peer).is_none_or(|holding| *holding == Holding::Nothing);
-        let missing = self.closest.iter().filter(|peer| is_empty(peer) && self.vacancy_mark(peer) == Mark::Missing);
-        let newcomers: Vec<PeerId> =
-            missing.filter(|peer| demo.index_of(peer).is_some_and(is_newcomer)).copied().collect();
-        (!newcomers.is_empty()).then(|| format!("{} joined later.", names::in_sentence(self.scene, &newcomers)))
-    }
-
-    /// Returns a phrase for the closest nodes that have a copy, such as "3 of its 4 closest running nodes".
-    fn describe_closest_holders(&self, closer_faults: &[Mark]) -> String {
-        let Scene { state, demo, .. } = *self.scene;
-        let total = self.closest.len();
-        let held = self.count_closest(|peer| self.has_copy(peer));
-        let is_short = self.is_expected() && self.closest.iter().all(|peer| self.is_checked(peer));
-        let are_peers = !demo.exists() && !self.includes_this_real_node();
-        let noun = format!("closest{} {}", self.qualifier(closer_faults), if are_peers { "peer" } else { "node" });
-        let phrase = match held {
-            3.. if held == state.peers.len() && are_peers => format!("all {total} known peers"),
-            1 if total == 1 => format!("its {noun}"),
-            0 => format!("none of its {}", pluralize(total, &noun)),
-            2 if total == 2 => format!("both of its {noun}s"),
-            _ if held == total => format!("all {total} of its {noun}s"),
-            _ if is_short => format!("only {held} of its {total} {noun}s"),
-            _ => format!("{held} of its {total} {noun}s"),
-        };
-        match (self.includes_this_real_node() && self.has_own_copy(), held) {
-            (false, _) => phrase,
-            (true, 1) => format!("{phrase}, namely this one"),
-            (true, _) => format!("{phrase}, including this one"),
-        }
-    }
-
-    fn describe_spread(&self, subject: &str, closer_faults: &[Mark]) -> String {
-        let Scene { state, now, .. } = *self.scene;
-        let held = self.count_closest(|peer| self.has_copy(peer));
-        let closest = self.describe_closest_holders(closer_faults);
-        let is_own_copy_extra = self.has_own_copy() && !self.closest.contains(&state.session.peer);
-        let farther = self.holders().count() - held - usize::from(is_own_copy_extra);
-        let cut_off = self.holders().filter(|peer| self.is_cut_off(peer)).count();
-        let sybils = closer_faults.iter().filter(|fault| **fault == Mark::Sybil).count();
-        let conjunction = if held == 0 { "but" } else { "and" };
-        let rest = match (is_own_copy_extra, farther) {
-            _ if cut_off > 0 => format!(", but {cut_off} {} cut off", inflect(cut_off, "copy is", "copies are")),
-            _ if sybils > 0 => format!(", but {sybils} {} closer", inflect(sybils, "sybil is", "sybils are")),
-            (false, 0) => String::new(),
-            (true, 0) => format!(", {conjunction} on this node"),
-            (false, _) => format!(", {conjunction} on {}", pluralize(farther, "other")),
-            (true, _) => format!(", {conjunction} on this node and {}", pluralize(farther, "other")),
-        };
-        match self.evidence {
-            Evidence::Seen(at) => {
-                format!("{subject} was seen {} on {closest}{rest}.", text::format_ago(at, now))
-            }
-            Evidence::Sent => format!("{subject} was sent to {closest}."),
-            _ => format!("{subject} is on {closest}{rest}."),
-        }
-    }
-}
-
-fn describe_faults(faults: &[Mark]) -> Vec<String> {
-    let wordings = [
-        (Mark::Sybil, "is a sybil", "are sybils"),
-        (Mark::Liar, "is a liar", "are liars"),
-        (Mark::Stopped, "has stopped", "have stopped"),
-        (Mark::Silent, "is silent", "are silent"),
-        (Mark::Unreachable, "is unreachable", "are unreachable"),
-    ];
-    let describe = |(mark, singular, plural)| {
-        let count = faults.iter().filter(|fault| **fault == mark).count();
-        (count > 0).then(|| format!("{} near the key {}.", pluralize(count, "node"), inflect(count, singular, plural)))
-    };
-    wordings.into_iter().filter_map(describe).collect()
 }

@@ -5,7 +5,7 @@ use ratatui::layout::Rect;
 use super::{
     census::{Census, Source},
     copies::Copies,
-    draw_answer_and_tree, draw_tree,
+    draw_answer_and_tree, draw_figure, draw_tree,
     mark::Mark,
     tree::{Bracket, Center, Tree},
 };
@@ -18,7 +18,7 @@ use crate::{
     },
 };
 use kadscope_engine::{
-    dht::PeerId,
+    dht::{Distance, PeerId},
     state::{
         Query,
         demo::DistanceOrder,
@@ -72,22 +72,85 @@ impl<'a> KeyMap<'a> {
 
     /// Draws the map, and returns its legend.
     pub(crate) fn draw(&self, canvas: &mut Canvas, area: Rect) -> Legend {
+        match self.build() {
+            (tree, Some(answer)) => draw_answer_and_tree(canvas, area, self.scene, &answer, &tree),
+            (tree, None) => draw_tree(canvas, area, self.scene, &tree),
+        }
+    }
+
+    /// Draws only the forks and the leaves, and returns the legend.
+    pub(crate) fn draw_compact(&self, canvas: &mut Canvas, area: Rect) -> Legend {
+        let (tree, _) = self.build();
+        draw_figure(canvas, area, self.scene, &Tree { is_compact: true, bracket: None, ..tree }, area.height)
+    }
+
+    /// Returns the tree, and the sentence above it if it needs one.
+    fn build(&self) -> (Tree, Option<Answer>) {
         let scene = self.scene;
-        let state = scene.state;
-        let name = self.format_key();
         let source = Source::widest(scene);
-        let mut census = Census::new(scene, source, Center::Key(name.clone()), self.target.position, source.pane());
+        let mut census =
+            Census::new(scene, source, Center::Key(self.format_key()), self.target.position, source.pane());
         let copies = Copies::new(scene, &self.target, &census, self.query);
-        // The closest nodes are the answer to the last guesses of a lookup.
-        let is_guessed = scene.hides.next_step && self.query.is_some_and(|query| query.finished.is_none());
-        let shown_query = if scene.hides.route { None } else { self.query };
-        let requests = shown_query.map_or_else(Vec::new, |query| request_marks(scene, query));
+        let route = self.route();
+        let closer_faults = self.mark_nodes(&mut census, &copies, &route);
+
+        let mut tree = Tree {
+            own_copy: copies.own_mark(),
+            hides_names: self.is_guessed(),
+            is_below_lookup: self.role == Role::BelowLookup,
+            hides_route: self.role != Role::Standalone,
+            table_size: scene.state.buckets.entry_count(),
+            ..census.finish(copies.closest())
+        };
+        if tree.hides_counts {
+            return (tree, None);
+        }
+        if !self.is_guessed() {
+            add_bracket(&mut tree, copies.bracket(&closer_faults), scene.state.session.k);
+        }
+        tree.route = self.route_distances(&route);
+        (tree, self.answer(&copies, &closer_faults))
+    }
+
+    /// Returns whether the user is guessing the lookup's next requests. Marking the closest nodes would give them away.
+    fn is_guessed(&self) -> bool {
+        self.scene.hides.next_step && self.query.is_some_and(|query| query.finished.is_none())
+    }
+
+    /// Returns the query whose requests are marked, unless a quiz asks about them.
+    fn shown_query(&self) -> Option<&'a Query> {
+        self.query.filter(|_| !self.scene.hides.route)
+    }
+
+    /// Returns the chain of referrals that the lookup diagram highlights.
+    fn route(&self) -> Vec<PeerId> {
+        let query = self.shown_query().filter(|_| self.role != Role::Tour);
+        query.map_or_else(Vec::new, |query| lookup::highlighted_path(self.scene, query))
+    }
+
+    /// Converts a route for [`Tree::route`]. It stays empty until its first peer has responded.
+    fn route_distances(&self, route: &[PeerId]) -> Option<Vec<Distance>> {
+        let lookup = self.query?.lookup()?;
+        let has_begun = route.first().is_some_and(|first| lookup.has_response_from(first));
+        let distances = route.iter().map(|peer| self.scene.state.peers.position(peer).distance(&self.target.position));
+        Some(if has_begun { distances.collect() } else { Vec::new() })
+    }
+
+    /// Marks the nodes that matter. A node keeps its first mark, so the most important kinds come first.
+    ///
+    /// Returns the faults of the demo nodes that would otherwise be among the k closest.
+    fn mark_nodes(&self, census: &mut Census, copies: &Copies, route: &[PeerId]) -> Vec<Mark> {
+        let state = self.scene.state;
+        let requests = self.shown_query().map_or_else(Vec::new, |query| request_marks(self.scene, query));
+        let mut closer_faults = Vec::new();
 
         census.mark(state.session.peer, Mark::ThisNode);
-        let mut closer_faults = Vec::new();
-        if !is_guessed {
-            mark_copies(&mut census, &copies, &requests);
-            closer_faults = self.mark_closer_faults(&mut census, copies.closest().last());
+        if !self.is_guessed() {
+            for peer in copies.marked_providers().take(MAX_MARKS_PER_KIND) {
+                census.mark(peer, census.fault(&peer).unwrap_or(Mark::Provider));
+            }
+            mark_copies(census, copies, &requests);
+            closer_faults = self.mark_closer_faults(census, copies.closest().last());
         }
         for (peer, mark) in requests {
             census.mark(peer, census.fault(&peer).unwrap_or(mark));
@@ -97,39 +160,23 @@ impl<'a> KeyMap<'a> {
                 census.mark(entry.peer, Mark::InTable);
             }
         }
-        let traced_query = if self.role == Role::Tour { None } else { shown_query };
-        let hops = traced_query.map_or_else(Vec::new, |query| lookup::highlighted_path(scene, query));
-        for peer in &hops {
+        for peer in route {
             census.mark(*peer, Mark::Plain);
         }
+        closer_faults
+    }
 
-        let mut tree = census.finish(copies.closest());
-        tree.own_copy = copies.own_mark();
-        tree.hides_names = is_guessed;
-        tree.is_below_lookup = self.role == Role::BelowLookup;
-        tree.hides_route = self.role != Role::Standalone;
-        tree.table_size = state.buckets.entry_count();
-        if !is_guessed && !tree.hides_counts {
-            add_bracket(&mut tree, copies.bracket(&closer_faults), state.session.k);
-        }
-        if self.role == Role::Preview || tree.hides_counts {
-            return draw_tree(canvas, area, scene, &tree);
-        }
-        if let Some(lookup) = self.query.and_then(Query::lookup) {
-            // The last peer of a longer route need only have been named.
-            let is_reached = hops.first().is_some_and(|first| lookup.has_response_from(first));
-            let route = hops.iter().map(|peer| state.peers.position(peer).distance(&tree.position));
-            tree.route = Some(if is_reached { route.collect() } else { Vec::new() });
-        }
-        if tree.is_below_lookup && !self.query.is_some_and(|query| copies.have_changed_since(query)) {
-            return draw_tree(canvas, area, scene, &tree);
-        }
-        let answer = if self.target.peer.is_some() {
-            Answer::new(format!("The network around the peer {name}."), "")
-        } else {
-            copies.answer(&name, &closer_faults)
+    /// Returns the sentence above the tree. Below a lookup, it is needed only once the lookup's own is out of date.
+    fn answer(&self, copies: &Copies, closer_faults: &[Mark]) -> Option<Answer> {
+        let is_needed = match self.role {
+            Role::Preview => false,
+            Role::BelowLookup => self.query.is_some_and(|query| copies.have_changed_since(query)),
+            Role::Tour | Role::Standalone => true,
         };
-        draw_answer_and_tree(canvas, area, scene, &answer, &tree)
+        is_needed.then(|| match self.target.peer {
+            Some(_) => Answer::new(format!("The network around the peer {}.", self.format_key()), ""),
+            None => copies.answer(&self.format_key(), closer_faults),
+        })
     }
 
     fn format_key(&self) -> String {

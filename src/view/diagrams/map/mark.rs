@@ -12,6 +12,7 @@ use kadscope_engine::state::{
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub(super) enum Mark {
     ThisNode,
+    Provider,
     Holder,
     ProviderHolder,
     Sent,
@@ -80,6 +81,7 @@ impl Mark {
     pub(super) fn glyph(self) -> &'static str {
         match self {
             Self::ThisNode => "@",
+            Self::Provider => "★",
             Self::Holder | Self::ProviderHolder => "■",
             Self::Sent => "▣",
             Self::CutOffHolder => "▨",
@@ -103,6 +105,7 @@ impl Mark {
     pub(super) fn style(self, theme: &Theme) -> Style {
         match self {
             Self::ThisNode => theme.strong_accent,
+            Self::Provider => theme.strong,
             Self::Holder | Self::ProviderHolder | Self::Sent | Self::Closest | Self::Unchecked => {
                 theme.mark.patch(theme.strong)
             }
@@ -132,7 +135,8 @@ impl Mark {
         match self {
             Self::ThisNode => ["you"; 2],
             Self::Holder => ["has the value", "has it"],
-            Self::ProviderHolder => ["knows a provider", "knows one"],
+            Self::ProviderHolder => ["points to a provider"; 2],
+            Self::Provider => ["provides it"; 2],
             Self::Sent => ["sent, not confirmed", "sent"],
             Self::CutOffHolder => ["has it, but cut off", "cut-off copy"],
             Self::OtherValue => ["has a different value", "other value"],
@@ -167,7 +171,8 @@ impl Mark {
             Self::Stopped => "down",
             Self::InTable | Self::InRemoteTable => "known",
             Self::Holder => "have it",
-            Self::ProviderHolder => "know one",
+            Self::ProviderHolder => "pointers",
+            Self::Provider => "provide it",
             Self::Sybil => "sybils",
             Self::Liar => "liars",
             _ => self.meanings()[1],

@@ -12,7 +12,6 @@ use crate::{
     ui::{ClickTarget, Pane, Row},
     view::{
         Scene,
-        scene::LONE_BUCKETS,
         widgets::{
             canvas::{Canvas, split_top},
             frame::Legend,
@@ -47,7 +46,7 @@ pub(crate) fn draw_own_table(canvas: &mut Canvas, area: Rect, scene: &Scene, pan
 /// Draws the first buckets of a node that is alone.
 pub(crate) fn draw_empty_table(canvas: &mut Canvas, area: Rect, scene: &Scene) -> Legend {
     let mut tree = own_tree(scene, Source::None, Pane::Peers);
-    tree.level_mut(LONE_BUCKETS - 1);
+    tree.level_mut(scene.state.bucket_count() - 1);
     "peers will appear here".clone_into(&mut tree.scope);
     let (_, area) = split_top(area, (area.height >= MIN_HEIGHT_FOR_MARGIN).into());
     draw_figure(canvas, area, scene, &tree, area.height)

@@ -33,6 +33,8 @@ pub(super) struct Tree {
     pub(super) own_copy: Option<Mark>,
     /// Whether a diagram above the tree already has the key.
     pub(super) is_below_lookup: bool,
+    /// Whether the map has no rows for a heading or a bracket.
+    pub(super) is_compact: bool,
     /// Whether the route gets no sentence.
     pub(super) hides_route: bool,
     /// The number of peers in this node's routing table.
@@ -99,6 +101,7 @@ impl Tree {
             route: None,
             own_copy: None,
             is_below_lookup: false,
+            is_compact: false,
             hides_route: false,
             table_size: 0,
             selected_level: None,

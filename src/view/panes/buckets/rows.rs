@@ -7,7 +7,6 @@ use ratatui::text::{Line, Span};
 use super::key_bucket;
 use crate::view::{
     Scene,
-    scene::LONE_BUCKETS,
     widgets::{bits, canvas::to_u16, names::Label, peer_status::StatusLabel, text},
 };
 use kadscope_engine::{
@@ -35,12 +34,12 @@ impl<'a> Table<'a> {
     }
 
     fn is_lone(self, scene: &Scene) -> bool {
-        self.is_own && scene.is_alone()
+        self.is_own && scene.state.is_alone()
     }
 
     fn depth(self, scene: &Scene) -> u16 {
         if self.is_lone(scene) {
-            return LONE_BUCKETS;
+            return scene.state.bucket_count();
         }
         self.buckets.depth().max(scene.state.short_ids().map_or(1, IdSpace::bits))
     }

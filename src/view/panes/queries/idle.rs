@@ -43,6 +43,7 @@ const SMALL_K: usize = 4;
 const MAX_SHOWN_TTL: Duration = Duration::from_secs(3_600);
 
 pub(super) const OWN_TREE_TITLE: &str = "your tree";
+pub(super) const KEY_TREE_TITLE: &str = "tree of the key";
 
 pub(super) fn has_map(scene: &Scene) -> bool {
     scene.state.buckets.entry_count() > 0
@@ -53,7 +54,7 @@ pub(super) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene) -> Legend {
     let area = padded(area);
     let max_lines = if has_map(scene) { (area.height / 4).max(2) } else { area.height };
     let rest = canvas.write_above(area, hint_lines(scene, area.width.into(), max_lines.into()));
-    if scene.is_alone() {
+    if scene.state.is_alone() {
         map::draw_empty_table(canvas, rest, scene)
     } else if has_map(scene) && map::fits(rest) {
         map::draw_own_table(canvas, rest, scene, Pane::Peers)
@@ -86,6 +87,12 @@ fn hint(scene: &Scene) -> Prose {
         "No new queries since kadscope attached."
     } else if state.session.program.is_some() {
         "No queries since kadscope attached."
+    } else if let Some((kind, key)) = scene.demo.newest_record() {
+        let (command, purpose) = match kind {
+            RecordKind::Value => ("get", " to fetch its value."),
+            RecordKind::Provider => ("providers", " to find out who has it."),
+        };
+        return Prose::new("Type ").command(&format!("{command} {}", state.key_argument(*kind, key))).text(purpose);
     } else if let Some(ids) = scene.demo.ids {
         let key = ids.format(ids.size() / 2);
         return Prose::new("Type ")
@@ -166,7 +173,7 @@ impl LessonFigure {
 
     pub(super) fn title(&self) -> &'static str {
         match self {
-            Self::Keyspace(_) => "tree of the key",
+            Self::Keyspace(_) => KEY_TREE_TITLE,
             Self::Xor => "XOR distance",
             Self::Map => OWN_TREE_TITLE,
             Self::Bucket(_) => "one bucket",

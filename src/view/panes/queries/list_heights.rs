@@ -50,6 +50,17 @@ impl ListHeights {
         heights
     }
 
+    /// Divides a fixed number of rows between the two lists.
+    pub(super) fn with_total(scene: &Scene, area: Rect, followed: &Query, total: u16) -> Self {
+        let query_count = to_u16(scene.state.queries.len());
+        let queries = essential_queries(scene, Some(followed)).min(total);
+        let mut heights =
+            Self { queries, incoming: 0, hidden_incoming: incoming::count(scene, area), has_room_for_divider: true };
+        heights.show_incoming((total - queries).min(1));
+        heights.share(total - queries - heights.incoming, query_count);
+        heights
+    }
+
     /// In a small network, the peers of the lookup come before all requests but one.
     fn incoming_limit(&self, scene: &Scene, area: Rect, peer_count: usize) -> u16 {
         let usual = USUAL_INCOMING_HEIGHT - u16::from(area.height < MIN_HEIGHT_FOR_USUAL_INCOMING);
@@ -79,6 +90,11 @@ impl ListHeights {
     }
 }
 
+/// Counts the queries that should always be listed: the running ones, and the one whose lookup is drawn.
+pub(super) fn essential_queries(scene: &Scene, followed: Option<&Query>) -> u16 {
+    to_u16(scene.state.queries.running_count() + usize::from(followed.is_some_and(|query| query.finished.is_some())))
+}
+
 /// Returns the lines that the list of queries may take from a diagram.
 pub(super) fn query_limit(scene: &Scene, area: Rect, followed: Option<&Query>) -> u16 {
     let most = area.height / MIN_LINES_PER_QUERY;
@@ -87,9 +103,7 @@ pub(super) fn query_limit(scene: &Scene, area: Rect, followed: Option<&Query>) -
     } else if is_browsed(scene) {
         most
     } else {
-        let wanted =
-            scene.state.queries.running_count() + usize::from(followed.is_some_and(|query| query.finished.is_some()));
-        (area.height / USUAL_LINES_PER_QUERY).max(to_u16(wanted).min(most))
+        (area.height / USUAL_LINES_PER_QUERY).max(essential_queries(scene, followed).min(most))
     };
     height.max(1)
 }

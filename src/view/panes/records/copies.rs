@@ -88,7 +88,7 @@ pub(crate) fn write(page: &mut PageWriter, scene: &Scene, record: &RecordEntry) 
     let mut legend = Legend::default();
     let is_about_any_provider = record.identity.provider().is_some() && holders.evidence != Evidence::Complete;
     if is_about_any_provider && holdings.contains(&Holding::Copy) {
-        legend.push_span(symbol(scene, Holding::Copy).0, "knows a provider");
+        legend.push_span(symbol(scene, Holding::Copy).0, "points to a provider");
     }
     for (glyph, meaning) in holdings.into_iter().map(|holding| symbol(scene, holding)) {
         legend.push_span(glyph, meaning);

@@ -179,8 +179,18 @@ fn check_counts(world: &World, query: &Query) {
 
     let unfinished = count(" not needed") + count(" not awaited") + count(" abandoned") + count(" waiting");
     // The result of a store replaces that of the request before it, which was a response.
-    let responded =
-        ["responded", "no value", "returned none", "no copy", "has ", "knows", "stor", "sent", "now stopped"];
+    let responded = [
+        "responded",
+        "no value",
+        "named no",
+        "no copy",
+        "has ",
+        "points to",
+        "provides",
+        "stor",
+        "sent",
+        "now stopped",
+    ];
     let results: [(usize, &[&str]); 4] = [
         (
             count(" responded"),
@@ -188,7 +198,7 @@ fn check_counts(world: &World, query: &Query) {
         ),
         (count(" failed"), &["failed", "timed out", "refused", "unreachable", "not running", "no address"]),
         (count(" not serving"), &["client", "other DHT"]),
-        (unfinished, &["not needed", "too slow", "abandoned", "waiting", "connecting"]),
+        (unfinished, &["not needed", "too slow", "silent", "no response", "abandoned", "waiting", "connecting"]),
     ];
     let (before_results, _) =
         line_with(&page, "hash (↓ closer)").split_once("result").expect("the results have a title");
@@ -312,7 +322,7 @@ async fn records_pane_follows_later_queries() {
     assert_eq!(stopped.matches("not running").count(), 4, "{stopped}");
     assert_hides(&stopped, "■ has it");
 
-    assert_shows(&records_after(&["provide a", "be closest:1:a", "providers a"]).await, "knows a provider");
+    assert_shows(&records_after(&["provide a", "be closest:1:a", "providers a"]).await, "points to a provider");
 
     let removed = records_after(&["put a b", "be closest:1:a", "remove a", "be n0", "get a"]).await;
     assert_eq!(removed.matches("returned b").count(), 3, "{removed}");

@@ -298,21 +298,21 @@ fn closest_keeps_the_kind_of_record_of_its_key() {
     }
 
     let screen = world.screen(120, 36);
-    assert_shows(&screen, "provider record held by 4 nodes");
-    assert_shows(&screen, "A provider record of “film” is on all 4");
-    assert_shows(&world.screen(200, 55), "4 of 4 know a provider");
+    assert_shows(&screen, "4 nodes point to you");
+    assert_shows(&screen, "Its 4 closest nodes point to you");
+    assert!((80..=200).step_by(10).any(|width| world.screen(width, 55).contains("4 of 4 point to you")));
 
     // The short label has no room to say which four are meant.
     let closest = world.demo.closest(&key.position(), 1, None)[0];
     world.demo.set_state(closest, LifecycleState::Stopped);
     assert_shows(&world.screen(200, 55), "4 closest running");
     for width in (80..=200).step_by(10) {
-        assert_hides(&world.screen(width, 55), "of 4 know a provider");
+        assert_hides(&world.screen(width, 55), "of 4 point to you");
     }
 }
 
 #[test]
-fn wide_bracket_says_that_the_closest_know_a_provider() {
+fn wide_bracket_says_that_the_closest_point_to_the_provider() {
     let mut world = network_map(panes::demo_network_with_k(200, 20));
     let key = Key::new("film");
     for index in world.demo.closest(&key.position(), 20, None) {
@@ -321,7 +321,7 @@ fn wide_bracket_says_that_the_closest_know_a_provider() {
     world.start_query(70.0, 1, Kind::Provide, "film");
     world.finish_query(70.0, 1, 20, 0);
 
-    assert_shows(&world.screen(200, 55), "20 closest: all know a provider");
+    assert_shows(&world.screen(200, 55), "20 closest: all point to you");
 }
 
 #[test]

@@ -50,10 +50,10 @@ fn finished_lookup_suggests_no_missed_peer() {
 fn provider_results_are_shortened_before_hops_lose_their_names() {
     let world = finished(Kind::Providers, |_| false).with_pane(Pane::Queries);
     let narrow = queries_pane(&world, 43, 24);
-    assert_shows(&narrow, "named none");
+    assert_shows(&narrow, "  no provider");
     assert_shows(&narrow, "hop 2");
-    assert_shows(&queries_pane(&world, 160, 48), "returned none");
-    for term in ["named none", "knows one"] {
+    assert_shows(&queries_pane(&world, 160, 48), "named no provider");
+    for term in ["no provider", "no other", "→", "★"] {
         assert!(kadscope_engine::glossary::has_term(term), "{term}");
     }
 }

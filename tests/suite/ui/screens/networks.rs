@@ -198,18 +198,22 @@ fn node_is_called_reachable_only_on_its_own_network_or_after_a_check() {
     let checked = |result| Event::Reachability {
         addresses: vec![AddressCheck { address: multiaddr("/ip4/5.12.0.2/tcp/4001"), result, why: None }],
     };
-    assert_shows(&connected_to("/ip4/192.168.12.3/tcp/4001").screen(120, 40), "Listening on");
+    assert_shows(&connected_to("/ip4/192.168.12.3/tcp/4001").screen(120, 40), "192.168.12.2:4001");
 
     let mut world = connected_to("/ip4/5.1.0.2/tcp/4001");
-    assert_shows(&world.screen(120, 40), "Listening on");
-    assert_hides(&world.screen(120, 40), "Others can reach you");
+    assert_shows(&world.screen(120, 40), "192.168.12.2:4001");
+    assert_hides(&world.screen(120, 40), "· reachable");
 
     world.apply(2.0, checked(Reachability::NotReachable));
     assert_shows(line_with(&world.screen(120, 40), "kadscope"), "not reachable");
-    assert_hides(&world.screen(120, 40), "Others can reach you");
+    assert_hides(&world.screen(120, 40), "· reachable");
 
     world.apply(3.0, checked(Reachability::Reachable));
-    for text in ["· reachable", "Others can reach you at", "/ip4/5.12.0.2/tcp/4001"] {
+    assert_shows(line_with(&world.screen(120, 40), "· reachable"), "5.12.0.2:4001");
+
+    // The header has no room for the address beside this protocol.
+    world.state.session.protocol = "/a-long-name/kad/1.0.0".to_owned();
+    for text in ["Others can reach you at", "/ip4/5.12.0.2/tcp/4001"] {
         assert_shows(&world.screen(120, 40), text);
     }
 }

@@ -16,7 +16,9 @@ mod evidence;
 mod late;
 mod network;
 mod peers;
+mod providers;
 mod random;
+mod small_screen;
 
 use network::{Network, Setup};
 

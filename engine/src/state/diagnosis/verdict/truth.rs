@@ -34,7 +34,7 @@ pub(super) fn compare_with_truth(query: &Query, state: &State) -> Option<Message
             return Some(Message::from(compare_get(query, state, &score)).into_confirmation());
         }
         Kind::Get => Some(compare_get(query, state, &score)),
-        Kind::Providers => compare_providers(query, &score),
+        Kind::Providers => compare_providers(query, &score.without_providers(query, &state.session.peer)),
         Kind::Copies | Kind::ProviderCopies | Kind::Closest if query.responses > 0 => Some(format!(
             "Ground truth: found {}{}",
             format_share_of_closest(&score, score.found),
@@ -94,7 +94,7 @@ fn compare_store(query: &Query, state: &State, score: &QueryScore) -> Option<Str
         return None;
     }
 
-    let action = if is_provide { "Announced to" } else { "Stored on" };
+    let action = store_action(query);
     let share = format_share_of_closest(score, score.stored);
     if score.is_local_among_closest && state.short_ids().is_some() {
         // An exercise would count this node, and so arrive at other holders.
@@ -103,6 +103,10 @@ fn compare_store(query: &Query, state: &State, score: &QueryScore) -> Option<Str
         return Some(format!("{action} {share} (excluding this node, which is {rank} itself and keeps a copy)"));
     }
     Some(format!("{action} {share}{}", local_node_note(score)))
+}
+
+fn store_action(query: &Query) -> &'static str {
+    if query.kind.is_provide() { "Announced to" } else { "Stored on" }
 }
 
 fn have_all_holders_stopped(query: &Query) -> bool {
@@ -241,7 +245,7 @@ fn compare_with_crawl(query: &Query) -> Option<String> {
     }
 
     let (action, count) = if query.kind.stores() {
-        ("Stored on", crawl.closest.iter().filter(|peer| query.stored_at.contains(peer)).count())
+        (store_action(query), crawl.closest.iter().filter(|peer| query.stored_at.contains(peer)).count())
     } else {
         ("Found", crawl.closest.iter().filter(|peer| lookup.has_response_from(peer)).count())
     };

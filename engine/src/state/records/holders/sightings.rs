@@ -28,6 +28,8 @@ const MAX_RECORDS: usize = 2_048;
 const KEPT_QUERIES: u64 = 1_024;
 /// This is enough for several generations of the k closest peers.
 const MAX_PEERS: usize = 128;
+/// No view names more providers than this. A popular key on IPFS has thousands.
+const MAX_PROVIDERS: usize = 200;
 const MAX_VALUE_CHARS: usize = 24;
 const RETURNED_NONE: &str = "returned none";
 /// TTLs are sent in whole seconds, so a copy can expire this much earlier than computed.
@@ -43,6 +45,8 @@ pub struct Sightings {
 #[derive(Clone, Debug, Default)]
 pub(super) struct RecordLog {
     pub(super) peers: BTreeMap<PeerId, Sighting>,
+    /// When each provider was last named in a response, or for this node, when it last announced the key.
+    pub(super) providers: BTreeMap<PeerId, Timestamp>,
     /// The current value, unless that is the one in this node's store.
     pub(super) found: Option<Fingerprint>,
     changed_at: Timestamp,
@@ -92,27 +96,28 @@ impl Sighting {
     }
 
     fn from_providers(at: Timestamp, providers: Vec<PeerId>) -> Self {
-        Self { providers, ..Self::new(at, Holding::Copy, "knows a provider") }
+        Self { providers, ..Self::new(at, Holding::Copy, "points to a provider") }
     }
 
     /// Returns what this says about one value or provider, and when that was so.
-    pub(super) fn about(&self, subject: Subject, local_peer: PeerId) -> (Timestamp, NodeHolding) {
+    pub(super) fn about(&self, subject: Subject) -> (Timestamp, NodeHolding) {
         if let Some((shown, value)) = subject.value.zip(self.value.as_ref()) {
             let holding = if value.is_in(shown) { Holding::Copy } else { Holding::OtherValue };
             return (self.at, NodeHolding { holding, ..self.seen.clone() });
         }
-        let is_other_provider = subject.provider.is_some_and(|provider| provider != local_peer);
-        let announced_at = if is_other_provider { None } else { self.announced_at };
-        match (self.seen.holding, subject.provider, announced_at) {
-            (_, Some(provider), _) if !self.providers.is_empty() => {
+        match subject.provider {
+            Some(provider) if !self.providers.is_empty() => {
                 let which = if self.providers.contains(&provider) { "this" } else { "another" };
                 (self.at, NodeHolding::new(Holding::Copy, format!("returned {which} provider")))
             }
-            (Holding::Unchecked, _, Some(at)) => {
-                (at, NodeHolding::new(Holding::Sent, if self.is_inconclusive { "sent; returned none" } else { "sent" }))
-            }
             _ => (self.at, self.seen.clone()),
         }
+    }
+
+    /// Returns when the peer was sent this node's announcement, unless another provider is in question.
+    pub(super) fn announcement(&self, subject: Subject, local_peer: PeerId) -> Option<(Timestamp, NodeHolding)> {
+        let at = self.announced_at.filter(|_| subject.provider.is_none_or(|provider| provider == local_peer))?;
+        Some((at, NodeHolding::new(Holding::Sent, if self.is_inconclusive { "sent; returned none" } else { "sent" })))
     }
 }
 
@@ -155,9 +160,23 @@ impl RecordLog {
         Sighting { value: Some(Fingerprint::new(value)), ..Sighting::new(at, holding, note) }
     }
 
+    fn add_providers<'a>(&mut self, providers: impl IntoIterator<Item = &'a PeerId>, at: Timestamp) {
+        for provider in providers.into_iter().take(MAX_PROVIDERS) {
+            if self.providers.len() < MAX_PROVIDERS || self.providers.contains_key(provider) {
+                self.providers.insert(*provider, at);
+            }
+        }
+    }
+
     fn add(&mut self, peer: PeerId, mut sighting: Sighting) {
+        self.add_providers(&sighting.providers, sighting.at);
         if let Some(earlier) = self.peers.get_mut(&peer) {
-            if earlier.at > sighting.at || sighting.is_inconclusive && earlier.seen.holding == Holding::Nothing {
+            let proves_less = match earlier.seen.holding {
+                Holding::Nothing => sighting.is_inconclusive,
+                Holding::Copy => sighting.announced_at.is_some(),
+                _ => false,
+            };
+            if earlier.at > sighting.at || proves_less {
                 earlier.announced_at = earlier.announced_at.max(sighting.announced_at);
                 return;
             }
@@ -306,7 +325,20 @@ impl State {
         publisher != Some(*holder) && !self.peers.program_traits(holder).ignores_ttl
     }
 
+    /// Notes the providers that a query has found or announced. Those that peers no longer name are forgotten, except
+    /// for this node, which they leave out.
+    fn update_providers(&self, log: &mut RecordLog, query: &Query, end: Timestamp) {
+        if query.kind == Kind::Providers && query.finished.is_some() && query.responses > 0 {
+            log.providers.retain(|peer, at| *at > query.started || *peer == self.session.peer);
+        }
+        if query.kind.is_provide() {
+            log.add_providers([&self.session.peer], end);
+        }
+        log.add_providers(&query.providers, end);
+    }
+
     fn add_query(&self, log: &mut RecordLog, query: &Query, end: Timestamp) {
+        self.update_providers(log, query, end);
         let own = self.records.find_value(&Key::new(query.key.bytes()));
         let is_overtaken = query.started < log.changed_at;
         let checked_best =

@@ -26,10 +26,10 @@ use crate::view::{
         tree::{Center, Node, Tree},
     },
 };
-use kadscope_engine::dht::IdSpace;
+use kadscope_engine::dht::{Distance, IdSpace};
 
-/// The rows below the ground that every map has: the names and the bracket.
-const MIN_FOOT_HEIGHT: usize = 2;
+/// The number of providers that a pile names below the ground. It only marks or counts any others.
+pub(super) const MAX_NAMED_PROVIDERS: usize = 2;
 const MAX_STEP: usize = 3;
 /// The tree of a lone node has no piles to fill its area, so its branches grow instead.
 const MAX_LONE_STEP: usize = 4;
@@ -81,24 +81,59 @@ pub(super) struct Grid<'a> {
     step: usize,
 }
 
+/// How a map spends its rows. Those that the forks and the names do not need go to the heading first, then to the
+/// route, and then to further labels below the leaves.
+struct RowBudget {
+    has_heading: bool,
+    has_route: bool,
+    /// The rows from the first fork down to the last label.
+    body: usize,
+    max_label_rows: usize,
+}
+
+impl RowBudget {
+    fn new(tree: &Tree, columns: &[Column], height: usize) -> Self {
+        let mut spare = rows_above_names(tree, height).saturating_sub(columns::min_height(tree, columns));
+        let has_heading = spare > 0 && !tree.is_compact;
+        spare -= usize::from(has_heading);
+        let has_route = spare > 0 && tree.route.is_some() && !tree.hides_route;
+        spare -= usize::from(has_route);
+
+        let has_tall_pile = columns.iter().any(|column| column.count > MAX_LOW_PILE);
+        let further_labels = if has_tall_pile { spare.div_ceil(SPARE_ROWS_PER_LABEL) } else { spare };
+        let body = rows_above_names(tree, height) + 1 - usize::from(has_heading) - usize::from(has_route);
+        Self { has_heading, has_route, body, max_label_rows: 1 + further_labels }
+    }
+}
+
+/// Returns what remains of `height` after one row for the names, and one for the bracket unless the map is compact.
+fn rows_above_names(tree: &Tree, height: usize) -> usize {
+    height - 1 - usize::from(!tree.is_compact)
+}
+
 impl<'a> Grid<'a> {
     pub(super) fn new(tree: &'a Tree, room: Room, theme: &'a Theme) -> Self {
         let width = usize::from(room.size.width);
-        let height = usize::from(room.size.height);
         let least_height = usize::from(room.least_height.clamp(MIN_SIZE.height, room.size.height));
-        let columns = columns::choose(tree, width, least_height - MIN_FOOT_HEIGHT);
+        let columns = columns::choose(tree, width, rows_above_names(tree, least_height));
+        let budget = RowBudget::new(tree, &columns, room.size.height.into());
+
+        let mut grid = Self::with_columns(tree, theme, width, columns, &budget);
+        grid.leaf_rows = grid.choose_leaf_rows(budget.max_label_rows);
+        grid.divide_rows(budget.body, grid.leaf_rows.len());
+        // What the piles need depends on the scale, which is known only now.
+        let pile_rows = grid.pile_label_rows().min(budget.max_label_rows);
+        if pile_rows > grid.label_rows {
+            grid.divide_rows(budget.body, pile_rows);
+        }
+        grid
+    }
+
+    /// Places the columns from left to right. The heights are placeholders until [`Self::divide_rows`] sets them.
+    fn with_columns(tree: &'a Tree, theme: &'a Theme, width: usize, columns: Vec<Column>, budget: &RowBudget) -> Self {
         let forks = columns::find_forks(&columns);
-
-        let mut spare = (height - MIN_FOOT_HEIGHT).saturating_sub(columns::min_height(tree, &columns));
-        let top = usize::from(spare > 0);
-        spare -= top;
-        let has_route = tree.route.is_some() && !tree.hides_route && spare > 0;
-        spare -= usize::from(has_route);
-        let has_tall_pile = columns.iter().any(|column| column.count > MAX_LOW_PILE);
-        let max_label_rows = 1 + if has_tall_pile { spare.div_ceil(SPARE_ROWS_PER_LABEL) } else { spare };
-
         let has_this_node = |column: &Column| column.nodes(tree).iter().any(|(_, node)| node.mark == Mark::ThisNode);
-        let mut grid = Self {
+        Self {
             own_column: columns.iter().position(has_this_node),
             tree,
             theme,
@@ -108,51 +143,71 @@ impl<'a> Grid<'a> {
             columns,
             forks,
             scale: Scale::Bars { per_row: 1 },
-            top,
+            top: budget.has_heading.into(),
             ground: 0,
             leaf_rows: Vec::new(),
             label_rows: 0,
-            has_route,
+            has_route: budget.has_route,
             step: 1,
-        };
-        grid.leaf_rows = grid.choose_leaf_rows(max_label_rows);
-        let rows = height - top - usize::from(has_route) - 1;
-        grid.divide_rows(rows, grid.leaf_rows.len());
-        if !grid.scale.has_glyphs() {
-            // Without a glyph per node, piles need rows that say which of their nodes are marked.
-            let has_faults = tree.levels.iter().flat_map(|level| level.tallies.values()).any(|count| *count > 0);
-            let rows_below_ground = 1 + usize::from(tree.route.is_some()) + usize::from(has_faults);
-            grid.divide_rows(rows, grid.leaf_rows.len().max(max_label_rows.min(rows_below_ground)));
         }
-        grid
     }
 
-    /// Returns at most `limit` rows, from top to bottom.
-    fn choose_leaf_rows(&self, limit: usize) -> Vec<LeafRow> {
+    /// Returns the rows that the piles can use below the ground.
+    ///
+    /// Each named provider takes one. Dots and bars cannot show marks, so they also need a row for those, one for a
+    /// node of the route, and one for the count of faulty nodes.
+    fn pile_label_rows(&self) -> usize {
         let tree = self.tree;
-        let leaves = || (0..self.columns.len()).filter(|index| self.columns[*index].shape == Shape::Leaf);
-        let has_claim = |index: usize| self.node_of(index).is_some_and(|node| node.name.claim.is_some());
-        let mut rows =
-            if limit > 1 && leaves().any(has_claim) { vec![LeafRow::Claim, LeafRow::Id] } else { vec![LeafRow::Id] };
-
-        let width = leaves().map(|index| self.spans[index].len()).min().unwrap_or(0);
-        let deepest_fork = (1..self.columns.len()).map(|cut| usize::from(columns::cut_depth(&self.columns, cut))).max();
-        let needed = (deepest_fork.unwrap_or(0) + 1).max(MIN_SHOWN_BITS).min(tree.id_bits.into());
-        // One column is for the ellipsis. Bits that end before the last branch would only say that all are alike.
-        let shown = needed.min(width.saturating_sub(1));
-        if !tree.hides_names
-            && let Some(ids) = tree.short_ids()
-        {
-            // The distance explains the order, so it is the last row to go.
-            if limit > rows.len() + 1 {
-                rows.push(LeafRow::ShortId(ids));
-            }
-            rows.push(LeafRow::Distance(ids));
-        } else if shown >= tree.levels.len().max(MIN_SHOWN_BITS).min(needed) && !tree.hides_names {
-            rows.push(LeafRow::Bits(shown));
+        let providers = tree.nodes.iter().filter(|(_, node)| node.mark == Mark::Provider);
+        let is_leaf =
+            |distance: &Distance| self.leaves().any(|index| self.columns[index].nearest_listed() == Some(distance));
+        let provider_rows = providers.filter(|(distance, _)| !is_leaf(distance)).take(MAX_NAMED_PROVIDERS).count();
+        if self.scale.has_glyphs() {
+            return 1 + provider_rows;
         }
-        rows.truncate(limit);
+        let has_faults = tree.levels.iter().flat_map(|level| level.tallies.values()).any(|count| *count > 0);
+        1 + usize::from(tree.route.is_some()) + usize::from(has_faults) + provider_rows
+    }
+
+    /// Chooses what stands below each leaf. Returns at most `limit` rows, from top to bottom.
+    fn choose_leaf_rows(&self, limit: usize) -> Vec<LeafRow> {
+        let mut rows =
+            if limit > 1 && self.has_claimed_name() { vec![LeafRow::Claim, LeafRow::Id] } else { vec![LeafRow::Id] };
+        if !self.tree.hides_names {
+            rows.extend(self.position_rows(limit - rows.len()));
+        }
         rows
+    }
+
+    fn has_claimed_name(&self) -> bool {
+        self.leaves().filter_map(|index| self.node_of(index)).any(|node| node.name.claim.is_some())
+    }
+
+    /// Returns at most `limit` rows that explain where a leaf stands: the start of its hash, or its distance.
+    fn position_rows(&self, limit: usize) -> Vec<LeafRow> {
+        match (self.tree.short_ids(), limit) {
+            (_, 0) => Vec::new(),
+            (Some(ids), 1) => vec![LeafRow::Distance(ids)],
+            (Some(ids), _) => vec![LeafRow::ShortId(ids), LeafRow::Distance(ids)],
+            (None, _) => Vec::from_iter(self.hash_bit_count().map(LeafRow::Bits)),
+        }
+    }
+
+    /// Returns how many bits of its hash each leaf shows: enough to reach the deepest fork, as far as they fit.
+    ///
+    /// Returns `None` if they would end before the last branch of the trunk, because the closest leaves would then all
+    /// show the same bits.
+    fn hash_bit_count(&self) -> Option<usize> {
+        let width = self.leaves().map(|index| self.spans[index].len()).min().unwrap_or(0);
+        let deepest_fork = (1..self.columns.len()).map(|cut| usize::from(columns::cut_depth(&self.columns, cut))).max();
+        let needed = (deepest_fork.unwrap_or(0) + 1).max(MIN_SHOWN_BITS).min(self.tree.id_bits.into());
+        // One cell is for the ellipsis.
+        let shown = needed.min(width.saturating_sub(1));
+        (shown >= self.tree.levels.len().max(MIN_SHOWN_BITS).min(needed)).then_some(shown)
+    }
+
+    fn leaves(&self) -> impl Iterator<Item = usize> {
+        (0..self.columns.len()).filter(|index| self.columns[*index].shape == Shape::Leaf)
     }
 
     /// Divides the rows between the first fork and the bracket. A small tree does not stretch to fill them.

@@ -63,7 +63,7 @@ fn format_bracket(label: &str, width: usize) -> String {
 pub(super) fn rows_below_ground(grid: &Grid, index: usize, bracket: Option<&PlannedBracket>) -> usize {
     let span = &grid.spans[index];
     let is_beside = |bracket: &PlannedBracket| span.end < bracket.x || bracket.cells().end < span.start;
-    grid.label_rows + usize::from(grid.tree.is_around_key() && bracket.is_none_or(is_beside))
+    grid.label_rows + usize::from(grid.tree.is_around_key() && !grid.tree.is_compact && bracket.is_none_or(is_beside))
 }
 
 pub(super) fn draw(figure: &mut Figure, grid: &Grid, bracket: Option<PlannedBracket>) {

@@ -6,7 +6,7 @@ use ratatui::text::{Line, Span};
 
 use super::{
     figure::Figure,
-    grid::Grid,
+    grid::{Grid, MAX_NAMED_PROVIDERS},
     leaf::name_style,
     scale::{self, STEPS_PER_CELL, Scale, format_compact},
 };
@@ -113,24 +113,40 @@ impl Pile<'_> {
         self.grid.spans[self.index].len()
     }
 
-    /// Moves this node, the selected one and those of the route below the ground. Returns whether this node is first.
+    /// Returns the index in `nodes` of the node that most needs its name below the ground, if any does.
+    ///
+    /// This node comes first, then the selected one, the route and the providers.
+    fn next_to_name(&self, is_above_you: bool, may_name_provider: bool) -> Option<usize> {
+        let tree = self.grid.tree;
+        let find = |predicate: fn(&Node) -> bool| self.nodes.iter().position(|(_, node)| predicate(node));
+        let has_glyphs = self.glyph_layout(is_above_you).is_some();
+        let provider = find(|node| node.mark == Mark::Provider).filter(|_| may_name_provider);
+
+        // A bare `■` below "you" would be taken for this node's copy, so a holder there needs its name.
+        let names_holders = is_above_you && !has_glyphs && !tree.hides_names && provider.is_none();
+        let holder = find(|node| node.mark.is_copy()).filter(|_| names_holders);
+
+        // The route has its own sentence, so it leaves the last row to a provider or to the marks of a pile of dots.
+        let is_last_row_needed = !has_glyphs || provider.is_some();
+        let has_row_for_route = self.note_y + 1 < self.note_end || !is_last_row_needed;
+        let is_on_route = |distance: &Distance| tree.route.iter().flatten().any(|hop| hop == distance);
+        let hop = self.nodes.iter().position(|(distance, _)| has_row_for_route && is_on_route(distance));
+
+        find(|node| node.mark == Mark::ThisNode).or(find(|node| node.is_selected)).or(holder).or(hop).or(provider)
+    }
+
+    /// Takes the most important nodes out of the pile, and names them below the ground, one per row. Returns whether
+    /// this node is among them.
     fn draw_names(&mut self, figure: &mut Figure) -> bool {
         let tree = self.grid.tree;
-        let is_on_route = |distance: &Distance| tree.route.iter().flatten().any(|hop| hop == distance);
         let mut has_this_node = false;
+        let mut provider_count = 0;
         while self.note_y < self.note_end && self.count > 1 {
-            let own = self.nodes.iter().position(|(_, node)| node.mark == Mark::ThisNode);
-            let selected = || self.nodes.iter().position(|(_, node)| node.is_selected);
-            // The marks of the other nodes matter more than the route, which has its own sentence.
-            let is_row_spare = self.note_y + 1 < self.note_end || self.glyph_layout(has_this_node).is_some();
-            let hop = || self.nodes.iter().position(|(distance, _)| is_row_spare && is_on_route(distance));
-            let has_notes_below_you = has_this_node && !tree.hides_names && self.glyph_layout(true).is_none();
-            let holder = || self.nodes.iter().position(|(_, node)| has_notes_below_you && node.mark.is_copy());
-            let Some(place) = own.or_else(selected).or_else(holder).or_else(hop) else { break };
-
-            let (_, node) = self.nodes.remove(place);
+            let Some(index) = self.next_to_name(has_this_node, provider_count < MAX_NAMED_PROVIDERS) else { break };
+            let (_, node) = self.nodes.remove(index);
             self.count -= 1;
-            has_this_node |= own.is_some();
+            has_this_node |= node.mark == Mark::ThisNode;
+            provider_count += usize::from(node.mark == Mark::Provider);
             let mark = tree.drawn_mark(node);
             figure.marks.insert(mark);
             let blank = if text::width(&node.name.id) + 2 <= self.width() { " " } else { "" };

@@ -12,7 +12,13 @@ use kadscope::{
 use kadscope_engine::{
     command::{ChangeFilter, Listing},
     export::render_document,
-    state::{PeerStatus, Query, records::RecordEntry},
+    state::{
+        PeerStatus, Query,
+        records::{
+            RecordEntry,
+            holders::{Holding, Subject},
+        },
+    },
 };
 use serde_json::Value;
 
@@ -129,7 +135,11 @@ pub(super) fn shown_holders(world: &World, kind: RecordKind, key: &Key) -> Peers
     let Some(query) = query else { return marked_rows(world, &f7.unwrap_or_default(), "■") };
 
     let f6 = draw(&with_query(world, query).with_pane(Pane::Nodes));
-    let holders = marked_leaves(world, &f6, "■");
+    // A provider's star says nothing about its copy of the record, so that is taken from the state.
+    let known = world.state.holders(Subject::new(kind, key), world.ui.oracle(&world.demo), world.now);
+    let providers = marked_leaves(world, &f6, "★");
+    let mut holders = marked_leaves(world, &f6, "■");
+    holders.extend(providers.iter().filter(|peer| known.get(peer) == Holding::Copy));
     // F7 is about the value in this node's store, which need not be the latest.
     if let Some(f7) = f7
         && !is_marked_as_outdated(&f6)
@@ -145,6 +155,11 @@ pub(super) fn shown_holders(world: &World, kind: RecordKind, key: &Key) -> Peers
         "F4 names a holder that F6 does not:\n{f4}\n{}",
         f6.text()
     );
+    assert!(
+        marked_rows(world, &f4, "★").is_subset(&providers),
+        "F4 names a provider that F6 does not:\n{f4}\n{}",
+        f6.text()
+    );
     if query.finished.is_some() {
         let is_open =
             |row: &str| row.contains('◐') && ["storing", "waiting", "connecting"].iter().any(|word| row.contains(word));
@@ -154,10 +169,11 @@ pub(super) fn shown_holders(world: &World, kind: RecordKind, key: &Key) -> Peers
 }
 
 fn assert_provider_glyphs_agree(world: &World, f6: &Frame, f7: &str) {
-    // F6 also draws the lookup, so its cross may stand for a failed request. It leaves out visitors.
-    let crossed = marked_leaves(world, f6, "×");
+    // F6 also draws the lookup, so its cross may stand for a failed request. It marks providers as such, and leaves
+    // out visitors.
+    let overlaid = &marked_leaves(world, f6, "×") | &marked_leaves(world, f6, "★");
     let is_comparable =
-        |peer: &PeerId| !crossed.contains(peer) && world.state.peers.get(peer).is_some_and(|peer| !peer.is_hidden());
+        |peer: &PeerId| !overlaid.contains(peer) && world.state.peers.get(peer).is_some_and(|peer| !peer.is_hidden());
     // Without any evidence, one sentence in F7 stands for all the question marks.
     let unchecked = (!f7.contains("Not checked. Type")).then_some("?");
     for glyph in ["▣", "□", "×"].into_iter().chain(unchecked) {

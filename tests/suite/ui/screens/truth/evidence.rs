@@ -58,7 +58,7 @@ async fn dial(network: &mut Network, peer: &ScriptedPeer) {
 async fn empty_provider_list_leaves_an_announcement_as_sent() {
     let mut network = play_providers(&["join alice", "join bob", "alice: provide film"]).await;
     play_checked(&mut network, "alice: providers film").await;
-    assert_shows(&query_view(&network, "alice", Pane::Queries), "returned none");
+    assert_shows(&query_view(&network, "alice", Pane::Queries), "named no other");
     assert_shows(&query_view(&network, "alice", Pane::Nodes), "was sent to its closest known peer");
     assert_shows(&record_view(&network, "alice", Some("alice")), "(bob)  sent; returned none");
     assert_shows(&query_view(&network, "alice", Pane::Queries), "Peers may leave out the provider that is asking.");
@@ -83,9 +83,9 @@ async fn only_direct_requests_say_which_provider_a_peer_knows() {
     play_checked(&mut network, "alice: providers film").await;
     for provider in ["alice", "carol"] {
         let f7 = record_view(&network, "alice", Some(provider));
-        assert_eq!(f7.matches("  knows a provider").count(), 2, "{f7}");
+        assert_eq!(f7.matches("  points to a provider").count(), 2, "{f7}");
         assert_eq!(f7.matches('■').count(), 3, "{f7}");
-        assert_shows(&f7, "■ knows a provider");
+        assert_shows(&f7, "■ points to a provider");
     }
     for (line, count) in [("alice: ask @bob film", 1), ("alice: copies --providers film", 2)] {
         play_checked(&mut network, line).await;
@@ -102,7 +102,7 @@ async fn sighting_of_a_provider_is_not_renewed() {
         play_checked(&mut network, step).await;
     }
     let f7 = record_view(&network, "alice", Some("bob"));
-    assert_shows(&f7, "(bob)    knows a provider");
+    assert_shows(&f7, "(bob)    points to a provider");
     assert_hides(&f7, "returned this provider");
 
     play_checked(&mut network, "alice: ask @bob film").await;
@@ -114,7 +114,7 @@ async fn provider_that_has_responded_is_a_holder_in_every_view() {
     let mut network = play_providers(&["join alice", "join bob", "bob: provide film"]).await;
     play_checked(&mut network, "alice: providers film").await;
     let bob = short_id(&network.members["bob"].peer());
-    assert_shows(&record_view(&network, "alice", Some("bob")), &format!("■ {bob} (bob)  knows a provider"));
+    assert_shows(&record_view(&network, "alice", Some("bob")), &format!("■ {bob} (bob)  points to a provider"));
 }
 
 #[tokio::test]

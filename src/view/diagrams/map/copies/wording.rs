@@ -1,0 +1,303 @@
+//! Puts the copies of a record into words: the sentences above the map, and the label of its bracket.
+
+use super::Copies;
+use crate::view::{
+    Scene,
+    diagrams::map::{mark::Mark, tree::Bracket},
+    widgets::{names, page_writer::Answer, text},
+};
+use kadscope_engine::{
+    dht::PeerId,
+    event::RecordKind,
+    format::{inflect, pluralize, uppercase_first},
+    state::records::holders::{Evidence, Holding, Provision},
+};
+
+/// The word that sets the k closest nodes apart from even closer ones that do not count, as in "4 closest running".
+#[derive(Clone, Copy, PartialEq, Eq, strum::Display)]
+#[strum(serialize_all = "lowercase")]
+enum Qualifier {
+    Known,
+    Honest,
+    Reachable,
+    Running,
+    /// This node is closer, but has sent the record itself.
+    Other,
+}
+
+fn format_closest(qualifier: Option<Qualifier>) -> String {
+    qualifier.map_or_else(|| "closest".to_owned(), |qualifier| format!("closest {qualifier}"))
+}
+
+impl Copies<'_> {
+    /// `closer_faults` are those of the demo nodes that would otherwise be among the closest.
+    fn qualifier(&self, closer_faults: &[Mark]) -> Option<Qualifier> {
+        if !self.scene.demo.exists() {
+            Some(Qualifier::Known)
+        } else if closer_faults.iter().any(|fault| matches!(fault, Mark::Sybil | Mark::Liar)) {
+            Some(Qualifier::Honest)
+        } else if closer_faults.contains(&Mark::Unreachable) {
+            Some(Qualifier::Reachable)
+        } else if closer_faults.iter().any(|fault| matches!(fault, Mark::Stopped | Mark::Silent)) {
+            Some(Qualifier::Running)
+        } else {
+            self.is_this_node_skipped().then_some(Qualifier::Other)
+        }
+    }
+
+    /// Returns whether this node would be one of the closest, if it did not leave itself out as the sender.
+    fn is_this_node_skipped(&self) -> bool {
+        let state = self.scene.state;
+        let is_farther = |peer: &PeerId| {
+            state.peers.position(peer).distance(&self.target.position) > state.position.distance(&self.target.position)
+        };
+        !self.closest.contains(&state.session.peer) && self.closest.last().is_some_and(is_farther)
+    }
+
+    pub(in crate::view::diagrams::map) fn bracket(&self, closer_faults: &[Mark]) -> Bracket {
+        let total = self.closest.len();
+        let held = self.count_closest(|peer| self.has_copy(peer));
+        let qualifier = self.qualifier(closer_faults);
+        let subject = match qualifier {
+            Some(Qualifier::Other) => format!("{total} closest besides you"),
+            _ if self.is_this_node_skipped() => format!("{total} {} peers", format_closest(qualifier)),
+            _ => format!("{total} {}", format_closest(qualifier)),
+        };
+        let unchecked = self.count_closest(|peer| !self.is_checked(peer));
+        if held == 0 && (!self.is_expected() || unchecked > 0) {
+            return Bracket { subject, labels: Vec::new(), is_warning: false };
+        }
+
+        let share = match held {
+            0 => "none".to_owned(),
+            2.. if held == total => "all".to_owned(),
+            _ => held.to_string(),
+        };
+        let is_current = self.evidence == Evidence::Complete;
+        let labels = if self.evidence == Evidence::Sent {
+            vec![format!("{subject}: sent to {share}")]
+        } else if self.target.kind == RecordKind::Provider {
+            let verb = if is_current { inflect(held, "points", "point") } else { "pointed" };
+            let pointee = names::pointee(self.scene, self.providers.only());
+            let mut labels = vec![format!("{subject}: {share} {verb} to {pointee}")];
+            if qualifier.is_none() {
+                labels.push(format!("{held} of {total} {verb} to {pointee}"));
+            }
+            labels
+        } else {
+            let verb = if is_current { inflect(held, "has", "have") } else { "had" };
+            vec![format!("{subject}: {share} {verb} it")]
+        };
+        Bracket { subject, labels, is_warning: self.is_expected() && held + unchecked < total }
+    }
+
+    /// Says where the record is, and what else explains the map. `name` is the quoted key.
+    pub(in crate::view::diagrams::map) fn answer(&self, name: &str, closer_faults: &[Mark]) -> Answer {
+        let headline = match self.describe_providers(name) {
+            Some(providers) => format!("{providers} {}", self.describe_pointers(closer_faults)),
+            None => self.describe_holders(name, closer_faults),
+        };
+        Answer::new(headline, self.remarks(closer_faults).join(" "))
+    }
+
+    /// Says who provides the key, or else who used to. Returns `None` if no provider is known.
+    fn describe_providers(&self, name: &str) -> Option<String> {
+        let provisions = [Provision::Active, Provision::Gone, Provision::Withdrawn];
+        let provision = provisions.into_iter().find(|provision| self.providers.with(*provision).next().is_some())?;
+        let providers: Vec<PeerId> = self.providers.with(provision).collect();
+        let subject = names::with_this_node(self.scene, &providers, "You");
+        let is_only_you = providers == [self.scene.state.session.peer];
+        let verb = if is_only_you { "provide" } else { inflect(providers.len(), "provides", "provide") };
+        Some(match provision {
+            Provision::Active => format!("{subject} {verb} {name}."),
+            Provision::Gone => {
+                format!("{subject} announced {name}, but {} gone.", inflect(providers.len(), "is", "are"))
+            }
+            Provision::Withdrawn => format!("{subject} no longer {verb} {name}."),
+        })
+    }
+
+    /// Returns the nodes that hold a provider record without being a provider.
+    fn pointers(&self) -> impl Iterator<Item = &PeerId> {
+        self.holders().filter(|peer| !self.providers.is_active(peer))
+    }
+
+    /// Says which nodes point to the providers that the previous sentence has named.
+    fn describe_pointers(&self, closer_faults: &[Mark]) -> String {
+        let local_peer = self.scene.state.session.peer;
+        let pointee = match self.providers.only() {
+            Some(provider) if provider != local_peer => "it".to_owned(),
+            provider => names::pointee(self.scene, provider),
+        };
+        let pointers: Vec<PeerId> = self.pointers().copied().collect();
+        match (self.evidence, &pointers[..]) {
+            (Evidence::Sent, _) => {
+                format!("Your announcement was sent to {}.", self.describe_closest_holders(closer_faults))
+            }
+            (_, []) if self.is_storing => "The announcement has not reached another node yet.".to_owned(),
+            (_, []) => format!("No other node is known to point to {pointee}."),
+            (_, [only]) if *only == local_peer => format!("This node points to {pointee}."),
+            _ => self.describe_close_pointers(&pointee, closer_faults),
+        }
+    }
+
+    /// Returns a sentence such as "Its 4 closest nodes point to it, as does 1 other."
+    fn describe_close_pointers(&self, pointee: &str, closer_faults: &[Mark]) -> String {
+        let held = self.count_closest(|peer| self.has_copy(peer));
+        let closest = if held > 1 && held == self.closest.len() && self.scene.demo.exists() {
+            format!("Its {held} {} nodes", format_closest(self.qualifier(closer_faults)))
+        } else {
+            let comma = if self.includes_this_real_node() && self.has_own_copy() { "," } else { "" };
+            uppercase_first(&self.describe_closest_holders(closer_faults)) + comma
+        };
+        let predicate = match self.evidence {
+            Evidence::Seen(at) => format!("pointed to {pointee} {}", text::format_ago(at, self.scene.now)),
+            _ => format!("{} to {pointee}", inflect(held, "points", "point")),
+        };
+
+        let farther: Vec<&PeerId> = self.pointers().filter(|peer| !self.closest.contains(peer)).collect();
+        let others = if farther == [&self.scene.state.session.peer] {
+            "this node".to_owned()
+        } else {
+            pluralize(farther.len(), "other")
+        };
+        let verb = inflect(farther.len(), "does", "do");
+        let ending = match self.describe_obstacle(closer_faults) {
+            Some(obstacle) => obstacle,
+            None if farther.is_empty() => String::new(),
+            None if held == 0 => format!(", but {others} {verb}"),
+            None => format!(", as {verb} {others}"),
+        };
+        format!("{closest} {predicate}{ending}.")
+    }
+
+    /// Returns a clause about a partition or sybils that keep lookups from the holders. It starts with a comma.
+    fn describe_obstacle(&self, closer_faults: &[Mark]) -> Option<String> {
+        let cut_off = self.holders().filter(|peer| self.is_cut_off(peer)).count();
+        let sybils = closer_faults.iter().filter(|fault| **fault == Mark::Sybil).count();
+        if cut_off > 0 {
+            Some(format!(", but {cut_off} {} cut off", inflect(cut_off, "copy is", "copies are")))
+        } else if sybils > 0 {
+            Some(format!(", but {sybils} {} closer", inflect(sybils, "sybil is", "sybils are")))
+        } else {
+            None
+        }
+    }
+
+    fn describe_holders(&self, name: &str, closer_faults: &[Mark]) -> String {
+        let subject = match self.target.kind {
+            RecordKind::Value if self.scene.demo.is_update_lost(&self.target.key) => format!("An old value of {name}"),
+            RecordKind::Value if self.evidence == Evidence::Complete && self.other_value_count() > 0 => {
+                format!("The latest {name}")
+            }
+            RecordKind::Value => name.to_owned(),
+            RecordKind::Provider => format!("A provider record of {name}"),
+        };
+        let other_count = self.holders().count() - usize::from(self.has_own_copy());
+        match self.evidence {
+            _ if self.scene.hides.holders => format!("The copies of {name} are hidden until you answer."),
+            _ if other_count > 0 => self.describe_spread(&subject, closer_faults),
+            _ if self.is_storing => format!("{subject} has not reached another node yet."),
+            Evidence::Complete if self.scene.demo.guests.servers().next().is_some() => {
+                format!("{subject} is on no other demo node.")
+            }
+            Evidence::Complete if self.has_own_copy() => format!("{subject} is only on this node."),
+            Evidence::Complete if self.is_lost() => format!("{subject} is lost: every node that held it has stopped."),
+            Evidence::Complete => format!("{subject} is not stored on any demo node."),
+            _ if self.has_own_copy() => format!("{subject} is on this node. No peer is known to have a copy now."),
+            _ => format!("{subject} is not known to be stored anywhere."),
+        }
+    }
+
+    fn remarks(&self, closer_faults: &[Mark]) -> Vec<String> {
+        let mut remarks: Vec<String> = self.describe_other_values().into_iter().collect();
+        remarks.extend(self.describe_newcomers());
+        remarks.extend(describe_faults(closer_faults));
+        let unchecked = self.count_closest(|peer| !self.is_checked(peer));
+        if unchecked > 0 && self.target.kind == RecordKind::Value && !self.scene.hides.holders && !self.is_storing {
+            let verb = inflect(unchecked, "was", "were");
+            remarks.push(format!("{} {verb} not checked.", pluralize(unchecked, "close peer")));
+        }
+        remarks
+    }
+
+    fn describe_other_values(&self) -> Option<String> {
+        let count = self.other_value_count();
+        let verb = if self.evidence == Evidence::Complete { inflect(count, "has", "have") } else { "had" };
+        (count > 0).then(|| format!("{} {verb} a different value.", pluralize(count, "node")))
+    }
+
+    /// Names the closest nodes that lack the record because they started after it was stored.
+    fn describe_newcomers(&self) -> Option<String> {
+        let demo = self.scene.demo;
+        let is_newcomer = |index| demo.started_after_record(index, self.target.kind, &self.target.key);
+        let is_empty = |peer: &PeerId| self.holdings.get(peer).is_none_or(|holding| *holding == Holding::Nothing);
+        let missing = self.closest.iter().filter(|peer| is_empty(peer) && self.vacancy_mark(peer) == Mark::Missing);
+        let newcomers: Vec<PeerId> =
+            missing.filter(|peer| demo.index_of(peer).is_some_and(is_newcomer)).copied().collect();
+        (!newcomers.is_empty()).then(|| format!("{} joined later.", names::in_sentence(self.scene, &newcomers)))
+    }
+
+    /// Returns a phrase for the closest nodes that have a copy, such as "3 of its 4 closest running nodes".
+    fn describe_closest_holders(&self, closer_faults: &[Mark]) -> String {
+        let Scene { state, demo, .. } = *self.scene;
+        let total = self.closest.len();
+        let held = self.count_closest(|peer| self.has_copy(peer));
+        let is_short = self.is_expected() && self.closest.iter().all(|peer| self.is_checked(peer));
+        let are_peers = !demo.exists() && !self.includes_this_real_node();
+        let noun =
+            format!("{} {}", format_closest(self.qualifier(closer_faults)), if are_peers { "peer" } else { "node" });
+        let phrase = match held {
+            3.. if held == state.peers.len() && are_peers => format!("all {total} known peers"),
+            1 if total == 1 => format!("its {noun}"),
+            0 => format!("none of its {}", pluralize(total, &noun)),
+            2 if total == 2 => format!("both of its {noun}s"),
+            _ if held == total => format!("all {total} of its {noun}s"),
+            _ if is_short => format!("only {held} of its {total} {noun}s"),
+            _ => format!("{held} of its {total} {noun}s"),
+        };
+        match (self.includes_this_real_node() && self.has_own_copy(), held) {
+            (false, _) => phrase,
+            (true, 1) => format!("{phrase}, namely this one"),
+            (true, _) => format!("{phrase}, including this one"),
+        }
+    }
+
+    fn describe_spread(&self, subject: &str, closer_faults: &[Mark]) -> String {
+        let Scene { state, now, .. } = *self.scene;
+        let held = self.count_closest(|peer| self.has_copy(peer));
+        let closest = self.describe_closest_holders(closer_faults);
+        let is_own_copy_extra = self.has_own_copy() && !self.closest.contains(&state.session.peer);
+        let farther = self.holders().count() - held - usize::from(is_own_copy_extra);
+        let conjunction = if held == 0 { "but" } else { "and" };
+        let rest = match (is_own_copy_extra, farther) {
+            (false, 0) => String::new(),
+            (true, 0) => format!(", {conjunction} on this node"),
+            (false, _) => format!(", {conjunction} on {}", pluralize(farther, "other")),
+            (true, _) => format!(", {conjunction} on this node and {}", pluralize(farther, "other")),
+        };
+        let rest = self.describe_obstacle(closer_faults).unwrap_or(rest);
+        match self.evidence {
+            Evidence::Seen(at) => {
+                format!("{subject} was seen {} on {closest}{rest}.", text::format_ago(at, now))
+            }
+            Evidence::Sent => format!("{subject} was sent to {closest}."),
+            _ => format!("{subject} is on {closest}{rest}."),
+        }
+    }
+}
+
+fn describe_faults(faults: &[Mark]) -> Vec<String> {
+    let wordings = [
+        (Mark::Sybil, "is a sybil", "are sybils"),
+        (Mark::Liar, "is a liar", "are liars"),
+        (Mark::Stopped, "has stopped", "have stopped"),
+        (Mark::Silent, "is silent", "are silent"),
+        (Mark::Unreachable, "is unreachable", "are unreachable"),
+    ];
+    let describe = |(mark, singular, plural)| {
+        let count = faults.iter().filter(|fault| **fault == mark).count();
+        (count > 0).then(|| format!("{} near the key {}.", pluralize(count, "node"), inflect(count, singular, plural)))
+    };
+    wordings.into_iter().filter_map(describe).collect()
+}
