@@ -8,8 +8,13 @@ use std::{
 use kadscope_engine::{
     command::{Destination, SessionCommand},
     data::DataDir,
+    encoding,
     files::is_same_regular_file,
 };
+use libp2p::identity::Keypair;
+
+/// The first line of a swarm key's file.
+pub(crate) const SWARM_KEY_HEADER: &str = "/key/swarm/psk/1.0.0/";
 
 /// Why kadscope needs a file.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, strum::Display)]
@@ -20,6 +25,8 @@ pub enum Role {
     Identity,
     #[strum(to_string = "the swarm key")]
     SwarmKey,
+    #[strum(to_string = "a private key")]
+    PrivateKey,
     #[strum(to_string = "a certificate file")]
     Certificate,
     #[strum(to_string = "the recording")]
@@ -39,9 +46,11 @@ pub enum Role {
 pub struct FilesInUse {
     pub data_dir: Option<PathBuf>,
     pub files: Vec<(Role, PathBuf)>,
+    /// Whether the node runs in another process, so that its keys can be recognized only by their contents.
+    pub is_viewer: bool,
 }
 
-static PROTECTED: RwLock<FilesInUse> = RwLock::new(FilesInUse { data_dir: None, files: Vec::new() });
+static PROTECTED: RwLock<FilesInUse> = RwLock::new(FilesInUse { data_dir: None, files: Vec::new(), is_viewer: false });
 
 impl FilesInUse {
     /// Returns why `path` must not be written. A use in the `allowed` role is no obstacle.
@@ -49,6 +58,9 @@ impl FilesInUse {
         // A viewer is not told where its node keeps its data.
         if self.data_dir.as_deref().is_some_and(|dir| DataDir::uses_file(dir, path)) || DataDir::is_data_file(path) {
             return Some(Role::Data);
+        }
+        if self.is_viewer && is_private_key(path) {
+            return Some(Role::PrivateKey);
         }
         let mut files = self.files.iter().filter(|(role, _)| Some(*role) != allowed);
         files.find(|(_, file)| is_same_regular_file(path, file)).map(|(role, _)| *role)
@@ -58,6 +70,20 @@ impl FilesInUse {
     pub fn protect(self) {
         *PROTECTED.write().unwrap_or_else(PoisonError::into_inner) = self;
     }
+}
+
+/// Returns whether a file is unmistakably a private key. Raw bytes, hex and certificates may as well be fetched values.
+fn is_private_key(path: &Path) -> bool {
+    // Reading a pipe or a device could block.
+    if !path.is_file() {
+        return false;
+    }
+    let Ok(bytes) = encoding::read_small_file(path) else { return false };
+    let is_pem_header = |line: &str| line.starts_with("-----BEGIN ") && line.ends_with("PRIVATE KEY-----");
+    let text = encoding::decode(&bytes).unwrap_or_default();
+    Keypair::from_protobuf_encoding(&bytes).is_ok()
+        || text.trim_start().starts_with(SWARM_KEY_HEADER)
+        || text.lines().map(str::trim).any(is_pem_header)
 }
 
 /// Checks the file that a command writes, if any.

@@ -42,6 +42,7 @@ impl Arguments {
             _ => {}
         }
         let files = files.into_iter().map(|(role, path)| (role, path.clone())).collect();
-        FilesInUse { data_dir: options.data.clone(), files }
+        let is_viewer = matches!(self.subcommand, Some(Subcommands::Attach(_)));
+        FilesInUse { data_dir: options.data.clone(), files, is_viewer }
     }
 }

@@ -14,9 +14,7 @@ use kadscope_engine::{
 };
 
 use super::Arguments;
-
-/// The first line of a key file.
-const HEADER: &str = "/key/swarm/psk/1.0.0/";
+use crate::safeguard::SWARM_KEY_HEADER as HEADER;
 
 const KEY_BYTES: usize = 32;
 
