@@ -1,5 +1,6 @@
 //! Runs the commands of a script one after another, on a node in this process or in another one.
 
+mod copies;
 mod lecture;
 mod results;
 
@@ -16,7 +17,7 @@ use std::{
 use tokio::{
     select,
     sync::{mpsc, watch},
-    task::spawn_blocking,
+    task::{AbortHandle, spawn_blocking},
     time::{Instant, sleep, sleep_until, timeout},
 };
 
@@ -108,6 +109,8 @@ pub(super) struct RunState {
     pending: BTreeMap<CommandId, PendingCommand>,
     last_result: LastResult,
     has_warned_about_mdns: bool,
+    /// The tasks that print the later rounds of `copies --every`.
+    copy_followers: BTreeMap<Key, AbortHandle>,
     /// The record that the last query stored or looked for.
     last_record: Option<RecordTarget>,
     /// The index of the demo node that `be` has switched to, until its state has arrived.
@@ -291,6 +294,9 @@ impl Runner {
         }
         if let Command::Node(NodeCommand::Ask { query: DirectQuery::Key(key), .. }) = &command {
             pending.asked_key = Some(key.clone());
+        }
+        if let Command::Node(NodeCommand::Copies { key, interval: Some(_), .. }) = &command {
+            self.follow_copies(key);
         }
         self.commands.submit(line, command)
     }
