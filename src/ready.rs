@@ -3,6 +3,7 @@
 use std::{future, mem, ops::ControlFlow, sync::Arc, time::Duration};
 
 use crate::stderr::{PROGRESS_DELAY, ProgressLine, print_message};
+use futures::FutureExt as _;
 use kadscope_engine::{
     dht::{LISTEN_TIMEOUT, Via},
     format::{escape, format_exact_duration},
@@ -66,7 +67,7 @@ impl Readiness {
         } else {
             return None;
         };
-        Some(Self::new(config, ReadyLimit { duration, is_explicit: false }))
+        Some(Self { expects_late_peer: false, ..Self::new(config, ReadyLimit { duration, is_explicit: false }) })
     }
 
     /// Holds back typed queries until the node has met its peers.
@@ -81,8 +82,11 @@ impl Readiness {
     /// Waits for the same peers as [`Self::wait`], without printing over the screen.
     async fn wait_silently(&self, mut state: StateReceiver, hub: &Hub) {
         let Some(mut join_rx) = self.join_rx.clone() else { return };
+        // Even if all dials fail at once, mDNS gets its time.
+        let mdns_time = if state.borrow().session.mdns { LAN_TIMEOUT } else { Duration::ZERO };
+        let exhausted = self.exhausted(state.clone(), join_rx.clone());
         select! {
-            () = self.exhausted(state.clone(), join_rx.clone()) => return,
+            () = sleep(mdns_time).then(|()| exhausted) => return,
             _ = state.wait_for(|state| has_found_peer(state)) => {}
         }
         let _ = timeout(LAN_TIMEOUT, meet_lan(&mut state, hub)).await;
