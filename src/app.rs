@@ -3,6 +3,7 @@
 mod backend;
 mod display;
 mod event_loop;
+mod exit;
 pub mod lecture;
 mod review;
 mod source;
@@ -29,6 +30,7 @@ use crate::{
 };
 pub use backend::Backend;
 pub use event_loop::{Channels, run};
+pub use exit::OpenCommands;
 use kadscope_engine::{
     command::ScreenFormat,
     dht::{Position, Timestamp},
@@ -135,17 +137,27 @@ pub async fn start(mut config: Config) -> Result<Ending, Error> {
     if let Some(readiness) = readiness {
         readiness.hold_queries(hub.clone(), state.clone());
     }
-    // This keeps a real node running, so that it still gets a waiting `put` that was followed by `quit`.
+    // This keeps a real node running, so that it can finish the writes that were followed by `quit`.
     let node_inbox = matches!(commands.target(), CommandTarget::Node(_)).then(|| commands.target().clone());
     let feed = Feed { observed, demo, backend: Backend::Live(commands), playback: None, saves_records, warning };
-    let loop_result = run_in_terminal(&mut config.settings, script, feed, shutdown).await;
+    let is_real_node = node_inbox.is_some();
+    let mut open = OpenCommands::default();
+    let mut loop_result = run_in_terminal(&mut config.settings, script, feed, &mut open, shutdown).await;
     if let Some(inbox) = node_inbox {
+        if matches!(loop_result, Ok(ExitReason::Done))
+            && let Err(error) = open.finish_writes(&inbox, &hub, &state).await
+        {
+            loop_result = Err(error.into());
+        }
         hub.flush_commands();
         drop(inbox);
     }
     // The reader of a pipe leaves when the pipe is closed.
     let record = hub.recording_options().filter(|options| options.path.is_file());
     let session_result = lifecycle::finish_session(task, &hub).await;
+    if is_real_node {
+        open.report_lost_writes(&hub, &state);
+    }
     // The screen has shown all other warnings.
     for notice in state.borrow().notices.newest_first() {
         if let NoticeKind::Warning(
@@ -188,7 +200,14 @@ pub async fn replay(mut settings: Settings, source: EventSource) -> Result<ExitR
         saves_records: false,
         warning: None,
     };
-    let loop_result = run_in_terminal(&mut settings, None, feed, shutdown).await;
+    let mut open = OpenCommands::default();
+    let mut loop_result = run_in_terminal(&mut settings, None, feed, &mut open, shutdown).await;
+    if matches!(loop_result, Ok(ExitReason::Done))
+        && let Err(error) = open.deliver_writes().await
+    {
+        loop_result = Err(error.into());
+    }
+    open.report_undelivered_writes();
     if let Some(warning) = remote.and_then(|remote| remote.close()) {
         stderr::print_message(&warning);
     }
@@ -217,6 +236,7 @@ async fn run_in_terminal(
     settings: &mut Settings,
     script: Option<Script>,
     Feed { observed, demo, backend, playback: replay, saves_records, warning }: Feed,
+    open: &mut OpenCommands,
     shutdown: impl Future<Output = Result<ExitReason, Error>>,
 ) -> Result<ExitReason, Error> {
     let history = History::load();
@@ -234,7 +254,7 @@ async fn run_in_terminal(
     let theme = initial_theme(settings);
     let events = terminal::spawn_event_reader()?;
     let channels = Channels { events, observed, demo, backend, replay, history, theme };
-    run(&mut tty, &mut ui, channels, settings, shutdown).await
+    run(&mut tty, &mut ui, channels, settings, open, shutdown).await
 }
 
 /// Returns the explorer's result, given those of its event loop and of the node or player behind it.

@@ -35,7 +35,7 @@ use kadscope_engine::{
 pub(crate) const SHUTDOWN_TIMEOUT: Duration = Duration::from_millis(700);
 
 /// How long an exit may take before the user is told why.
-const EXIT_NOTICE_DELAY: Duration = Duration::from_secs(1);
+pub(crate) const EXIT_NOTICE_DELAY: Duration = Duration::from_secs(1);
 
 /// How long to wait for a node that saves its records when it stops. Only a stalled disk takes this long.
 const SAVE_TIMEOUT: Duration = Duration::from_secs(60);

@@ -155,10 +155,17 @@ impl Ui {
         }
 
         self.now = now;
-        // A tick is not user input, so it must not dismiss a message or a request for confirmation.
         let selects_row = self.selects_row(&action);
-        let effect =
-            if action == Action::Tick { self.on_tick(state, demo) } else { self.on_input(action, state, demo) };
+        let effect = match action {
+            // A tick is not user input, so it must not dismiss a message or a request for confirmation.
+            Action::Tick => self.on_tick(state, demo),
+            // The hint replaces any question, and changes nothing else.
+            Action::ExplainMouse => {
+                self.status.pending_confirmation = None;
+                self.show_error(MOUSE_HINT)
+            }
+            _ => self.on_input(action, state, demo),
+        };
         self.release_preselection();
         if selects_row {
             self.ensure_selection(state, demo);
@@ -211,7 +218,7 @@ impl Ui {
             AppAction::SetSource(source) => self.set_source(source),
             AppAction::SetRecording { is_recording } => self.status.is_recording = is_recording,
             AppAction::SetWaitingNotice(notice) => self.status.waiting_notice = notice,
-            AppAction::ReportHold { has_write } => self.status.has_held_write = has_write,
+            AppAction::ReportWrites(writes) => self.on_writes_reported(writes, state),
             AppAction::ReportCommand(command, command_id) => {
                 if let Command::Node(NodeCommand::Ask { target, query: DirectQuery::Table }) = &*command
                     && target.peer().is_none()
@@ -292,8 +299,8 @@ impl Ui {
             Action::FocusPrompt => self.navigation.focus = Focus::Prompt,
             Action::AdvanceScript => return self.advance_script(state, demo),
             Action::EditScriptLine => self.edit_script_line(),
-            // These are not input, and `update` has handled them.
-            Action::Tick | Action::App(_) => {}
+            // `update` has handled these.
+            Action::ExplainMouse | Action::Tick | Action::App(_) => {}
             Action::FocusPane => self.navigation.focus = Focus::Pane,
             Action::NextPane => self.navigation.focus_next_pane(self.navigation.pane.tab_group().iter()),
             Action::PreviousPane => self.navigation.focus_next_pane(self.navigation.pane.tab_group().iter().rev()),
@@ -332,17 +339,15 @@ impl Ui {
             Action::ShowView(number) => self.show_view(number, state, demo),
             Action::SortByNextColumn => self.change_sort(SortChange::NextColumn, state, demo),
             Action::ReverseSort => self.change_sort(SortChange::Reverse, state, demo),
-            Action::ExplainMouse => return self.show_error(MOUSE_HINT),
             Action::Redraw => return Some(Effect::Redraw),
             Action::Suspend => return Some(Effect::Suspend),
             Action::ClearOrQuit => {
                 let has_cleared_input = self.clear_input();
                 if !has_cleared_input {
-                    let loss = self.unfinished_writes(state);
-                    return self.request_quit(confirmed, loss, demo);
+                    return self.interrupt(confirmed, state, demo);
                 }
             }
-            Action::Quit => return self.request_quit(confirmed, None, demo),
+            Action::Quit => return self.request_quit(confirmed, demo),
         }
         None
     }

@@ -54,6 +54,15 @@ impl Command {
         matches!(self, Self::Node(NodeCommand::Pause | NodeCommand::Step { .. } | NodeCommand::Resume))
     }
 
+    /// Returns `true` if the command sends a record to peers.
+    pub fn is_write(&self) -> bool {
+        matches!(
+            self,
+            Self::Node(NodeCommand::Put { .. } | NodeCommand::Provide { .. })
+                | Self::Session(SessionCommand::PutFile { .. })
+        )
+    }
+
     /// Returns `true` if the command starts a query, possibly after reading a file.
     pub fn starts_query(&self) -> bool {
         match self {

@@ -25,7 +25,10 @@ pub mod value_files;
 pub(crate) use commands::unavailable_message;
 pub use commands::{CommandReceipt, CommandSender, CommandTarget, NEEDS_DEMO_MESSAGE, RemoteCommand};
 pub use file_commands::run_file_command;
-pub use hub::{CommandOutcome, Hub, Progress, RecordingOptions, ShutdownReport, StopWork, ViewerHandle};
+pub use hub::{
+    CommandOutcome, Hub, Progress, RecordingOptions, ShutdownReport, StopWork, UnfinishedWrites, ViewerHandle,
+    WriteCounts,
+};
 pub(crate) use mirror::Mirror;
 pub(crate) use observed::MAX_OBSERVED;
 pub use observed::{ObservedState, StateReceiver};

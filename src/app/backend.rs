@@ -55,10 +55,6 @@ impl Backend {
         }
     }
 
-    pub(super) fn holds_write(&self) -> bool {
-        matches!(self, Self::Live(commands) if commands.hub.holds_write())
-    }
-
     /// Sends a command to the node. Returns the reason if it was refused.
     pub(super) fn submit(&mut self, line: String, command: Command) -> Result<CommandTicket, String> {
         match self {

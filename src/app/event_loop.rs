@@ -13,11 +13,7 @@ use tokio::{
     time::{Instant, Interval, MissedTickBehavior, interval, sleep_until},
 };
 
-use super::{
-    Backend, Settings,
-    display::DisplayState,
-    transfers::{self, Downloads},
-};
+use super::{Backend, Settings, display::DisplayState, exit::OpenCommands, transfers};
 use crate::{
     history::History,
     keymap,
@@ -69,7 +65,7 @@ pub struct Channels {
 ///
 /// The loop never waits for the network: a command that does not fit into the node's inbox is refused with a message.
 /// A frame that is due has priority but is rate-limited, so drawing, input and state changes cannot starve each other.
-/// The commands `theme` and `mouse` update `settings`.
+/// The commands `theme` and `mouse` update `settings`, and `open` keeps what is unfinished when the loop ends.
 ///
 /// # Errors
 /// Returns an error if writing to the terminal fails.
@@ -78,6 +74,7 @@ pub async fn run(
     ui: &mut Ui,
     channels: Channels,
     settings: &mut Settings,
+    open: &mut OpenCommands,
     shutdown: impl Future<Output = Result<ExitReason, Error>>,
 ) -> Result<ExitReason, Error> {
     let Channels { mut events, mut observed, demo, backend, mut replay, history, theme } = channels;
@@ -89,8 +86,7 @@ pub async fn run(
         backend,
         history,
         settings,
-        downloads: Downloads::default(),
-        unreported: Vec::new(),
+        open,
         recorded_caption: Caption::default(),
         desktop_copy: None,
         needs_redraw: true,
@@ -153,9 +149,7 @@ struct App<'a, S> {
     backend: Backend,
     history: History,
     settings: &'a mut Settings,
-    downloads: Downloads,
-    /// The commands whose IDs the UI has yet to learn.
-    unreported: Vec<(Command, CommandTicket)>,
+    open: &'a mut OpenCommands,
     /// The last caption that was emitted as an event.
     recorded_caption: Caption,
     /// The task that passes the text that was copied last to a clipboard program.
@@ -182,6 +176,9 @@ impl<S: Screen> App<'_, S> {
         self.apply(AppAction::SetRecording { is_recording });
         self.save_downloads();
         self.refresh_status_message();
+        if let Backend::Live(commands) = &self.backend {
+            self.open.shown_failures = commands.hub.write_counts().failed;
+        }
 
         if mem::take(&mut self.was_resized) {
             // A window that was briefly smaller has lost part of its content.
@@ -200,18 +197,26 @@ impl<S: Screen> App<'_, S> {
 
     /// Tells the UI the IDs of commands as soon as they are known.
     fn report_commands(&mut self) {
-        for (command, mut ticket) in mem::take(&mut self.unreported) {
+        for (command, mut ticket) in mem::take(&mut self.open.unreported) {
             ticket.refresh();
             match ticket {
                 CommandTicket::Assigned(id) => self.apply(AppAction::ReportCommand(Box::new(command), id)),
-                CommandTicket::Awaited(_) => self.unreported.push((command, ticket)),
+                CommandTicket::Awaited(_) => self.open.unreported.push((command, ticket)),
                 CommandTicket::Lost => {}
             }
         }
     }
 
+    /// Tells the UI how many writes are unfinished. A viewer has none, because its node finishes them without it.
+    fn report_writes(&mut self) {
+        let Backend::Live(commands) = &self.backend else { return };
+        let mut writes = commands.hub.unfinished_writes();
+        writes.started += self.open.downloads.len();
+        self.apply(AppAction::ReportWrites(writes));
+    }
+
     fn save_downloads(&mut self) {
-        for result in self.downloads.poll(&self.display) {
+        for result in self.open.downloads.poll(&self.display.node) {
             self.show_status(result.into());
         }
     }
@@ -223,7 +228,7 @@ impl<S: Screen> App<'_, S> {
         }
 
         self.apply(AppAction::SetWaitingNotice(self.backend.waiting_notice()));
-        self.apply(AppAction::ReportHold { has_write: self.backend.holds_write() });
+        self.report_writes();
         if self.ui.status_message().is_none()
             && let Some(warning) = self.history.take_warning().or_else(log::take_warning)
         {
@@ -270,6 +275,10 @@ impl<S: Screen> App<'_, S> {
 
     fn on_action(&mut self, action: Action) -> io::Result<Option<ExitReason>> {
         self.needs_redraw = true;
+        if action == Action::ClearOrQuit {
+            // A write may have been typed since the last frame.
+            self.report_writes();
+        }
         for effect in self.display.update(self.ui, action) {
             if let Some(exit_reason) = self.perform(effect)? {
                 return Ok(Some(exit_reason));
@@ -336,6 +345,12 @@ impl<S: Screen> App<'_, S> {
             Effect::Suspend => self.screen.suspend()?,
             Effect::StartLesson(lesson) => return Ok(Some(ExitReason::Lesson(lesson))),
             Effect::StartOver { is_tour } => return Ok(Some(ExitReason::StartOver { is_tour })),
+            Effect::DropWaitingWritesAndQuit => {
+                if let Backend::Live(commands) = &self.backend {
+                    commands.hub.drop_waiting_writes();
+                }
+                return Ok(Some(ExitReason::Done));
+            }
             Effect::Quit => return Ok(Some(ExitReason::Done)),
         }
         Ok(None)
@@ -353,9 +368,9 @@ impl<S: Screen> App<'_, S> {
         let resolved = transfers::resolve(command.clone())?;
 
         let ticket = self.backend.submit(line, resolved.command.clone())?;
-        self.unreported.push((command, ticket.clone()));
+        self.open.unreported.push((command, ticket.clone()));
         self.report_commands();
-        self.downloads.on_submitted(resolved, ticket, &self.display);
+        self.open.downloads.on_submitted(resolved, ticket, &self.display);
 
         if let Some(hint) = file_hint {
             self.show_status(StatusMessage::error(hint));

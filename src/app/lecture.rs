@@ -356,7 +356,7 @@ impl Presenter {
                 }
             }
         }
-        for result in self.downloads.poll(&self.display) {
+        for result in self.downloads.poll(&self.display.node) {
             print_message(&result.unwrap_or_else(|error| error));
         }
         self.display.node = self.observed.current();

@@ -8,7 +8,7 @@ use kadscope_engine::{
     command::{Command, Destination, SessionCommand},
     dht::PeerId,
     session::{
-        CommandOutcome, CommandTicket,
+        CommandOutcome, CommandTicket, StateReceiver,
         value_files::{self, ResolvedCommand},
     },
     state::{State, notices::NoticeKind},
@@ -82,15 +82,19 @@ impl Downloads {
         }
     }
 
+    pub(super) fn len(&self) -> usize {
+        self.pending.len()
+    }
+
     /// Saves the values that have arrived, and returns a message for each command that has ended.
-    pub(super) fn poll(&mut self, display: &DisplayState) -> Vec<Result<String, String>> {
+    pub(super) fn poll(&mut self, state: &StateReceiver) -> Vec<Result<String, String>> {
         let mut results = Vec::new();
         if self.pending.is_empty() {
             return results;
         }
 
         // The state must not stay locked while a file is written.
-        let state = Arc::clone(&display.node.borrow());
+        let state = Arc::clone(&state.borrow());
         self.pending.retain_mut(|download| match download.try_finish(&state) {
             Some(result) => {
                 results.push(result);

@@ -10,6 +10,7 @@ use kadscope_engine::{
     dht::{PeerId, QueryId, Timestamp},
     event::CommandId,
     replay::PlayerCommand,
+    session::UnfinishedWrites,
 };
 
 /// A user input, timer tick or report from the app that changes the UI state.
@@ -107,8 +108,8 @@ pub enum AppAction {
     SetRecording { is_recording: bool },
     /// Report which command waits for an earlier one, if any.
     SetWaitingNotice(Option<String>),
-    /// Report whether a write is waiting for the first peers.
-    ReportHold { has_write: bool },
+    /// Report the writes that the node in this process has not finished.
+    ReportWrites(UnfinishedWrites),
     /// Report the ID of a command that has just been submitted.
     ReportCommand(Box<Command>, CommandId),
     /// Play a script from its start.
@@ -176,6 +177,8 @@ pub enum Effect {
         is_tour: bool,
     },
     Quit,
+    /// Quit without running the writes that have not started.
+    DropWaitingWritesAndQuit,
 }
 
 impl Effect {

@@ -3,7 +3,8 @@
 use super::{Ui, action::Effect, status_message::StatusMessage};
 use kadscope_engine::{
     dht::{PeerId, Timestamp},
-    format::{format_kind, pluralize},
+    format::pluralize,
+    session::UnfinishedWrites,
     state::{DemoNetwork, Notice, State, notices::NoticeKind},
 };
 
@@ -11,6 +12,8 @@ use kadscope_engine::{
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(super) enum Confirmation {
     Quit,
+    /// Quitting with Ctrl-C while writes are unfinished or unsent.
+    Interrupt,
     EndScript,
 }
 
@@ -27,7 +30,7 @@ pub(super) struct Status {
     pub(super) is_recording: bool,
     /// Says which command waits for an earlier one.
     pub(super) waiting_notice: Option<String>,
-    pub(super) has_held_write: bool,
+    pub(super) writes: UnfinishedWrites,
 }
 
 impl Ui {
@@ -74,40 +77,69 @@ impl Ui {
             .filter(move |notice| !(hides_query_results && matches!(notice.kind, NoticeKind::QueryFinished { .. })))
     }
 
-    /// Describes the writes that would be lost if the node in this process stopped now.
-    pub(super) fn unfinished_writes(&self, state: &State) -> Option<String> {
-        if !self.is_live() {
-            return None;
-        }
-        let mut writes = state.queries.running().filter(|query| query.is_from_command() && query.kind.stores());
-        if let Some(query) = writes.next() {
-            return Some(format!("abandon the running {}", format_kind(query.kind)));
-        }
-        if self.status.has_held_write && !self.saves_records {
-            return Some("abandon the write that is waiting for peers".to_owned());
-        }
-        let unsent = state.unsent_records.len();
-        (unsent > 0 && !self.saves_records)
-            .then(|| format!("lose {} that no peer has yet", pluralize(unsent, "record")))
-    }
-
-    /// Quits, or first asks for confirmation if that would end a demo network or a recording, or cause a `loss`.
-    pub(super) fn request_quit(
+    /// Quits for Ctrl-C, which also asks about unfinished writes and about records that no peer has.
+    pub(super) fn interrupt(
         &mut self,
         confirmed: Option<Confirmation>,
-        loss: Option<String>,
+        state: &State,
         demo: &DemoNetwork,
     ) -> Option<Effect> {
-        if confirmed == Some(Confirmation::Quit) {
-            return Some(Effect::Quit);
+        let is_confirmed = matches!(confirmed, Some(Confirmation::Quit | Confirmation::Interrupt));
+        if is_confirmed || demo.exists() || self.interruption_effects(state).is_empty() {
+            return self.request_quit(confirmed, demo);
         }
+        self.status.pending_confirmation = Some(Confirmation::Interrupt);
+        self.show_interruption_effects(state);
+        None
+    }
 
-        let demo_loss = (demo.exists() && self.is_live()).then(|| "discard the demo network".to_owned());
-        let recording_loss = self.status.is_recording.then(|| "stop recording".to_owned());
-        let Some(loss) = demo_loss.or(loss).or(recording_loss) else {
-            return Some(Effect::Quit);
+    /// Takes in the number of unfinished writes, and keeps an open question about them true.
+    pub(super) fn on_writes_reported(&mut self, writes: UnfinishedWrites, state: &State) {
+        self.status.writes = writes;
+        if self.status.pending_confirmation == Some(Confirmation::Interrupt) {
+            self.show_interruption_effects(state);
+        }
+    }
+
+    fn show_interruption_effects(&mut self, state: &State) {
+        let question = match self.interruption_effects(state).split_last() {
+            None => "press again to quit".to_owned(),
+            Some((only, [])) => format!("press again to quit and {only}"),
+            Some((last, others)) => format!("press again to quit, {} and {last}", others.join(", ")),
         };
+        self.show_error(question);
+    }
 
+    /// Describes what happens to the writes of the node in this process if the user confirms Ctrl-C.
+    fn interruption_effects(&self, state: &State) -> Vec<String> {
+        let UnfinishedWrites { waiting, started, are_paused } = self.status.writes;
+        let unsent = if self.is_live() && !self.saves_records { state.unsent_records.len() } else { 0 };
+        let mut effects = Vec::new();
+        if started > 0 && are_paused {
+            effects.push(format!("leave {}, which peers may still get", pluralize(started, "paused write")));
+        } else if started > 0 {
+            effects.push(format!("finish {}", pluralize(started, "running write")));
+        }
+        if waiting > 0 {
+            effects.push(format!("drop {}", pluralize(waiting, "waiting write")));
+        }
+        if unsent > 0 {
+            effects.push(format!("lose {} that no peer has yet", pluralize(unsent, "record")));
+        }
+        effects
+    }
+
+    /// Quits, or first asks for confirmation if that would end a demo network or a recording.
+    pub(super) fn request_quit(&mut self, confirmed: Option<Confirmation>, demo: &DemoNetwork) -> Option<Effect> {
+        let loss = match confirmed {
+            Some(Confirmation::Interrupt) if self.status.writes.waiting > 0 => {
+                return Some(Effect::DropWaitingWritesAndQuit);
+            }
+            Some(Confirmation::Quit | Confirmation::Interrupt) => return Some(Effect::Quit),
+            _ if demo.exists() && self.is_live() => "discard the demo network",
+            _ if self.status.is_recording => "stop recording",
+            _ => return Some(Effect::Quit),
+        };
         self.status.pending_confirmation = Some(Confirmation::Quit);
         self.show_error(format!("press again to quit and {loss}"))
     }

@@ -39,6 +39,8 @@ pub enum ReplyDetail {
     NoPeers(&'static str),
     /// The local node does not have this key. The state adds a hint if it knows a key that looks the same.
     UnknownKey(Key),
+    /// The node was too busy to start the command.
+    Busy,
     /// A crawl has ended. The state adds a summary of its results.
     CrawlFinished,
     /// The demo node with this index is now selected.
@@ -58,6 +60,11 @@ impl CommandReply {
 
     pub fn failed(text: impl Into<Message>) -> Self {
         Self::new(OutcomeCode::Failed, text)
+    }
+
+    /// Creates the result of a command that the node was too busy to start.
+    pub fn busy(text: impl Into<Message>) -> Self {
+        Self { detail: Some(ReplyDetail::Busy), ..Self::failed(text) }
     }
 
     /// Creates the result of a command that had no peer to start from.

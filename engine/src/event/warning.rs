@@ -249,6 +249,15 @@ pub enum Warning {
         reachability_advice(*.should_be_client)
     )]
     NotReachable { addresses: Vec<Multiaddr>, should_be_client: bool },
+    /// A burst of commands has exceeded the limit on running queries.
+    #[error(
+        "refused {} because too many queries were running; to run so many, put them in a file and use `kadscope run FILE`",
+        pluralize(*.count, "command")
+    )]
+    CommandsRefused { count: usize },
+    /// A peer's record was refused for lack of room.
+    #[error("the store is full, so new records from peers are refused; restart with a --max-records above {limit}")]
+    StoreFull { limit: usize },
     /// A warning of which only the message is known, because it comes from a recording or its reader.
     #[error("{0}")]
     #[strum(serialize = "other")]
@@ -339,7 +348,7 @@ impl Warning {
     ///
     /// # Panics
     /// This function does not panic, because the peer ID and the address that it parses are constants.
-    pub fn samples() -> [Self; 49] {
+    pub fn samples() -> [Self; 51] {
         let peer = || PeerId::from_bytes(&[0, 1, 7]).expect("an identity multihash");
         let file = || "FILE".to_owned();
         let reason = || "the reason".to_owned();
@@ -415,6 +424,8 @@ impl Warning {
             Self::NotCheckedAgain { count: 7 },
             Self::MdnsBlocked,
             Self::AnnouncementUnread { keys: vec![Key::new("KEY")] },
+            Self::CommandsRefused { count: 7 },
+            Self::StoreFull { limit: 1_024 },
         ]
     }
 }

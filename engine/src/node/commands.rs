@@ -20,7 +20,11 @@ impl Node {
     /// Executes a command. Commands that start a query, probe, dial or step finish asynchronously.
     pub(super) fn run_command(&mut self, submitted: SubmittedCommand) {
         let SubmittedCommand { command_id, line, command } = submitted;
+        let refusal = if command.is_query() { self.queries.refuse_if_busy(&self.ctx, &line) } else { None };
         self.ctx.emit(Event::Command { command_id, line });
+        if let Some(refusal) = refusal {
+            return self.ctx.finish_command(command_id, refusal);
+        }
 
         let ctx = &mut self.ctx;
         match command {

@@ -67,6 +67,8 @@ pub(super) struct Queries {
     /// Maps kad's query IDs to the IDs used in events.
     ids: QueryIds,
     commands: RunningCommands,
+    /// The commands that were refused for the limit on queries, and that no warning has counted yet.
+    refused_count: usize,
     follow_ups: HashMap<kad::QueryId, FollowUp>,
     pub(super) peer_lookups: PeerLookups,
     unreported: Vec<UnreportedQuery>,
@@ -165,6 +167,7 @@ impl Queries {
             quorum,
             ids: QueryIds::new(config.query_counter.clone()),
             commands: RunningCommands::default(),
+            refused_count: 0,
             follow_ups: HashMap::new(),
             peer_lookups: PeerLookups::default(),
             unreported: Vec::new(),

@@ -36,6 +36,17 @@ pub enum CommandTarget {
     Remote(mpsc::Sender<RemoteCommand>),
 }
 
+impl CommandTarget {
+    /// Completes when the receiver has stopped.
+    pub async fn closed(&self) {
+        match self {
+            Self::Node(inbox) => inbox.closed().await,
+            Self::Demo(inbox) => inbox.closed().await,
+            Self::Remote(inbox) => inbox.closed().await,
+        }
+    }
+}
+
 /// A command for a node in another process.
 #[derive(Clone, Debug)]
 pub struct RemoteCommand {
@@ -55,11 +66,7 @@ impl CommandSender {
 
     /// Completes when the node or the demo network has stopped.
     pub async fn closed(&self) {
-        match &self.inbox {
-            CommandTarget::Node(inbox) => inbox.closed().await,
-            CommandTarget::Demo(inbox) => inbox.closed().await,
-            CommandTarget::Remote(inbox) => inbox.closed().await,
-        }
+        self.inbox.closed().await;
     }
 
     /// Requests periodic snapshots of a demo node while its page is open. `None` stops them.

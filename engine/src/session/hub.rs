@@ -13,6 +13,7 @@ mod key_queue;
 mod progress;
 mod recent;
 mod recording;
+mod writes;
 
 use std::{
     collections::{HashMap, HashSet},
@@ -48,6 +49,7 @@ use recording::Recording;
 pub(super) use key_queue::{Dispatch, InboxFull, Scheduling, busy_message};
 pub use progress::{CommandOutcome, Progress};
 pub use recording::RecordingOptions;
+pub use writes::{UnfinishedWrites, WriteCounts};
 
 /// The smallest jump of the wall clock that is reported as an adjustment. Smaller differences are drift.
 const MIN_CLOCK_JUMP: Duration = Duration::from_secs(2);
@@ -348,7 +350,10 @@ impl Hub {
         dispatch: Dispatch,
     ) -> Result<(), InboxFull> {
         // The lock holds back the command's events until the command is in the queue.
-        self.subscribers().tracker.queue.submit(command_id, line, command, scheduling, dispatch)
+        let tracker = &mut self.subscribers().tracker;
+        let result = tracker.queue.submit(command_id, line, command, scheduling, dispatch);
+        tracker.writes.refused += usize::from(result.is_err() && command.is_write());
+        result
     }
 
     /// Makes typed queries, and the commands after them, wait for [`Self::release_queries`].
@@ -365,9 +370,17 @@ impl Hub {
         self.subscribers().tracker.queue.flush();
     }
 
-    /// Returns whether a `put` or a `provide` is held.
-    pub fn holds_write(&self) -> bool {
-        self.subscribers().tracker.queue.holds_write()
+    pub fn unfinished_writes(&self) -> UnfinishedWrites {
+        self.subscribers().tracker.queue.unfinished_writes()
+    }
+
+    pub fn write_counts(&self) -> WriteCounts {
+        self.subscribers().tracker.writes
+    }
+
+    /// Discards the writes that have not started.
+    pub fn drop_waiting_writes(&self) {
+        self.subscribers().tracker.queue.drop_waiting_writes();
     }
 
     /// Returns the last command that has yet to start, and a notice that says so.

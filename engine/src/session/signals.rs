@@ -14,6 +14,11 @@ pub struct Signal {
 impl Signal {
     /// Sent when the terminal is closed.
     pub const HANGUP: Self = Self { name: "SIGHUP", number: 1 };
+
+    /// Returns whether this is the signal that Ctrl-C sends.
+    pub fn is_interrupt(self) -> bool {
+        self.number == 2
+    }
 }
 
 /// Returns a future that completes on a termination signal.

@@ -189,9 +189,10 @@ async fn run_explorer<F: Future<Output = Controls>>(
     };
     let controls = Controls { keys: keys_tx, node: state_tx, demo: demo_tx, inbox: orders_rx, log, started };
 
+    let mut open = app::OpenCommands::default();
     let mut settings = app::Settings::default();
     let (result, controls) =
-        join!(app::run(&mut screen, &mut ui, channels, &mut settings, pending()), script(controls));
+        join!(app::run(&mut screen, &mut ui, channels, &mut settings, &mut open, pending()), script(controls));
     (result.expect("the event loop failed"), controls)
 }
 

@@ -29,6 +29,7 @@ mod service;
 mod shutdown;
 mod startup;
 mod tour;
+mod writes;
 
 use std::{
     fs,

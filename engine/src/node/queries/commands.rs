@@ -8,7 +8,7 @@ use super::{
     region::{RecordScope, RegionRecord},
 };
 use crate::{
-    dht::{Key, SignedValue, name::display_key},
+    dht::{Key, SignedValue, name::display_key, truncate_chars},
     event::{CommandId, CommandReply, RecordName, Warning, verdict::OutcomeCode},
     node::{
         context::Context,
@@ -20,8 +20,31 @@ use crate::{
 
 /// The limit on concurrent queries, which protects against runaway scripts.
 const MAX_QUERIES: usize = 1_000;
+/// A refusal quotes this much of its command, which is enough for the key.
+const MAX_QUOTED_CHARS: usize = 120;
 
 impl Queries {
+    /// Returns the result of a command whose query would exceed the limit.
+    ///
+    /// Queuing it instead would let one viewer starve the others, and keep its value out of the data directory.
+    pub(in crate::node) fn refuse_if_busy(&mut self, ctx: &Context, line: &str) -> Option<CommandReply> {
+        if ctx.kademlia().running_query_count() < MAX_QUERIES {
+            return None;
+        }
+        self.refused_count += 1;
+        let line = truncate_chars(line, MAX_QUOTED_CHARS);
+        Some(CommandReply::busy(format!(
+            "{MAX_QUERIES} queries are already running; wait for some to finish. Not run: {line}"
+        )))
+    }
+
+    /// Counts the refusals of a burst once its other commands have ended, whose results would push a notice out of sight.
+    pub(in crate::node) fn report_refusals(&mut self, ctx: &mut Context) {
+        if self.refused_count > 0 && !self.commands.has_queries() {
+            ctx.warn(Warning::CommandsRefused { count: std::mem::take(&mut self.refused_count) });
+        }
+    }
+
     /// Starts the query for a command. If that fails, the command is finished with an error and `None` is returned.
     pub(super) fn start_command_query(
         &mut self,
@@ -29,14 +52,7 @@ impl Queries {
         command_id: CommandId,
         start: impl FnOnce(&mut kad::Behaviour<Store>) -> Result<QueryId, Box<CommandReply>>,
     ) -> Option<QueryId> {
-        let kademlia = ctx.kademlia_mut();
-        if kademlia.running_query_count() >= MAX_QUERIES {
-            let text = format!("{MAX_QUERIES} queries are already running; wait for some to finish");
-            ctx.finish_command(command_id, CommandReply::failed(text));
-            return None;
-        }
-
-        match kademlia.start_query(start) {
+        match ctx.kademlia_mut().start_query(start) {
             Ok(id) => {
                 self.commands.on_query_created(id, command_id);
                 Some(id)
@@ -70,9 +86,7 @@ impl Queries {
             return;
         }
 
-        // At the query limit, the check is skipped so that `put_record` reports the error.
-        let can_start_query = ctx.kademlia().running_query_count() < MAX_QUERIES;
-        if can_start_query && ctx.config.record_rules.requires_ipns_check(key.bytes()) {
+        if ctx.config.record_rules.requires_ipns_check(key.bytes()) {
             let check = IpnsCheck { command_id, scope, key: key.clone(), ours: value, found: Vec::new() };
             self.start_ipns_check(ctx, check);
             return;

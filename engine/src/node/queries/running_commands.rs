@@ -49,6 +49,10 @@ impl RunningCommands {
         Cause::Command(command_id.0)
     }
 
+    pub(super) fn has_queries(&self) -> bool {
+        !self.unstarted.is_empty() || !self.started.is_empty()
+    }
+
     /// Returns whether a command is waiting for the result of a query.
     pub(super) fn is_waiting_for(&self, query: QueryId) -> bool {
         self.started.contains_key(&query)

@@ -10,6 +10,7 @@
 
 use std::collections::{HashSet, VecDeque};
 
+use super::writes::UnfinishedWrites;
 use crate::{
     command::{Command, DemoCommand, DirectQuery, NodeCommand, NodeSelector},
     dht::Key,
@@ -41,6 +42,7 @@ struct QueuedCommand {
     id: CommandId,
     line: String,
     key: Option<Key>,
+    is_write: bool,
     switches_node: bool,
     changes_links: bool,
     /// Whether queries are paused after this command, if it is `pause` or `resume`.
@@ -54,7 +56,6 @@ struct HeldCommand {
     queued: QueuedCommand,
     dispatch: Dispatch,
     starts_query: bool,
-    is_write: bool,
 }
 
 /// The unfinished commands, in the order in which they were submitted.
@@ -90,6 +91,7 @@ impl KeyQueue {
             id,
             line: line.to_owned(),
             key: self.command_key(command),
+            is_write: command.is_write(),
             switches_node: matches!(command, Command::Demo(DemoCommand::Be { .. })),
             changes_links: matches!(
                 command,
@@ -105,8 +107,7 @@ impl KeyQueue {
         if let Some(held) = &mut self.held
             && (starts_query || !held.iter().all(may_pass))
         {
-            let is_write = matches!(command, Command::Node(NodeCommand::Put { .. } | NodeCommand::Provide { .. }));
-            held.push(HeldCommand { queued, dispatch, starts_query, is_write });
+            held.push(HeldCommand { queued, dispatch, starts_query });
             return Ok(());
         }
         self.enqueue(queued, dispatch)
@@ -131,9 +132,11 @@ impl KeyQueue {
 
     pub(super) fn release(&mut self) {
         for HeldCommand { queued, dispatch, .. } in self.held.take().unwrap_or_default() {
-            let refusal = (queued.id, queued.line.clone());
+            // A command that finds the inbox full stays in the queue until its refusal has been reported.
+            let refused = QueuedCommand { line: queued.line.clone(), key: None, dispatch: None, ..queued };
             if self.enqueue(queued, dispatch).is_err() {
-                self.refused.push_back(refusal);
+                self.refused.push_back((refused.id, refused.line.clone()));
+                self.commands.push(refused);
             }
         }
     }
@@ -150,8 +153,23 @@ impl KeyQueue {
         }
     }
 
-    pub(super) fn holds_write(&self) -> bool {
-        self.held.iter().flatten().any(|held| held.is_write)
+    pub(super) fn unfinished_writes(&self) -> UnfinishedWrites {
+        let held = || self.held.iter().flatten().map(|held| &held.queued);
+        let last_pause = self.commands.iter().chain(held()).filter_map(|queued| queued.pauses).next_back();
+        let total = self.commands.iter().chain(held()).filter(|queued| queued.is_write).count();
+        let started = self.commands.iter().filter(|queued| queued.is_write && queued.dispatch.is_none()).count();
+        UnfinishedWrites { waiting: total - started, started, are_paused: self.is_paused && last_pause != Some(false) }
+    }
+
+    pub(super) fn is_write(&self, id: CommandId) -> bool {
+        self.commands.iter().any(|queued| queued.id == id && queued.is_write)
+    }
+
+    pub(super) fn drop_waiting_writes(&mut self) {
+        if let Some(held) = &mut self.held {
+            held.retain(|held| !held.queued.is_write);
+        }
+        self.commands.retain(|queued| !queued.is_write || queued.dispatch.is_none());
     }
 
     pub(super) fn last_held(&self) -> Option<(CommandId, &str)> {
@@ -192,7 +210,7 @@ impl KeyQueue {
         let mut busy_keys = HashSet::new();
         let mut is_any_waiting = false;
         let mut is_behind_be = false;
-        for QueuedCommand { id, line, key, switches_node, changes_links, pauses, dispatch } in &mut self.commands {
+        for QueuedCommand { id, line, key, switches_node, changes_links, pauses, dispatch, .. } in &mut self.commands {
             if is_behind_be && !*changes_links {
                 return;
             }
@@ -350,7 +368,7 @@ mod tests {
         fixture.queue.hold();
         fixture.submit_all(&lines);
         assert_eq!(*fixture.dispatched.lock(), lines[1..]);
-        assert!(fixture.queue.holds_write());
+        assert_eq!(fixture.queue.unfinished_writes().waiting, 1);
     }
 
     #[test]

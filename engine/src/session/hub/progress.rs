@@ -4,9 +4,12 @@ use std::{collections::HashMap, mem};
 
 use tokio::sync::mpsc;
 
-use super::key_queue::{KeyQueue, busy_message};
+use super::{
+    key_queue::{KeyQueue, busy_message},
+    writes::WriteCounts,
+};
 use crate::{
-    dht::{Cause, Kind, Multiaddr, NodeEvent, PeerId, QueryId},
+    dht::{Cause, Kind, Multiaddr, NodeEvent, PeerId, Phase, QueryId, Rpc},
     event::{CommandId, CommandReply, Event, ReplyDetail, Warning, verdict::OutcomeCode},
     format::Message,
     node::CommandSignal,
@@ -94,6 +97,7 @@ pub(super) struct CommandTracker {
     /// The results that the event stream has yet to receive.
     unwritten: Vec<CommandResult>,
     pub(super) queue: KeyQueue,
+    pub(super) writes: WriteCounts,
 }
 
 impl CommandTracker {
@@ -150,6 +154,9 @@ impl CommandTracker {
                     self.end_command(CommandOutcome::from_step(command_id, *step, &recipients));
                 }
             }
+            Event::Node(NodeEvent::Rpc(Rpc { phase: Phase::Answered { .. }, query: Some(query), .. })) => {
+                self.writes.responses += usize::from(state.queries.get(*query).is_some_and(can_advance_write));
+            }
             Event::Paused => self.queue.set_paused(true),
             Event::Resumed => self.queue.set_paused(false),
             Event::NodeStopped { peer, .. } if *peer == state.session.peer => self.queue.on_node_stopped(),
@@ -161,7 +168,7 @@ impl CommandTracker {
     /// Returns the results that must follow the latest event in the event stream.
     pub(super) fn take_results(&mut self) -> Vec<CommandResult> {
         while let Some((command_id, line)) = self.queue.take_refused() {
-            let answer = CommandReply::failed(busy_message(&line));
+            let answer = CommandReply::busy(busy_message(&line));
             self.end_command(CommandOutcome::from_answer(command_id, &answer));
         }
         mem::take(&mut self.unwritten)
@@ -211,6 +218,14 @@ impl CommandTracker {
 
     /// Releases the next command on the same key, then reports the outcome.
     fn emit_outcome(&mut self, outcome: CommandOutcome) {
+        if outcome.code != OutcomeCode::Ok && self.queue.is_write(outcome.command_id) {
+            match outcome.notice {
+                NoticeKind::CommandResult(CommandReply { detail: Some(ReplyDetail::Busy), .. }) => {
+                    self.writes.refused += 1;
+                }
+                _ => self.writes.failed += 1,
+            }
+        }
         self.queue.on_finished(outcome.command_id);
         self.emit(Progress::Ended(Box::new(outcome)));
     }
@@ -258,4 +273,11 @@ fn found_peers(query: &Query, state: &State) -> Vec<(PeerId, Vec<Multiaddr>)> {
 fn remote_table_entries(peer: &PeerId, state: &State) -> Vec<(PeerId, Vec<Multiaddr>)> {
     let entries = state.remote_tables.get(peer).into_iter().flat_map(|read| read.table.entries());
     entries.map(|entry| (entry.peer, entry.addresses.clone())).collect()
+}
+
+/// Returns whether a query is a write, or one that a write may wait for: an earlier command on its key, the search for a
+/// newer IPNS record, or a lookup of `--region`. Periodic queries are not, because they would keep an exit waiting.
+fn can_advance_write(query: &Query) -> bool {
+    let is_periodic = query.is_upkeep || query.kind.is_automatic() || query.kind.asks_each();
+    query.is_from_command() || !is_periodic
 }

@@ -1,7 +1,8 @@
 //! What people type or press out of habit, and the first screen of the help.
 
 use crossterm::event::KeyCode;
-use kadscope::ui::action::Effect;
+use kadscope::ui::action::{AppAction, Effect};
+use kadscope_engine::session::UnfinishedWrites;
 use tui_input::InputRequest;
 
 use super::*;
@@ -66,14 +67,14 @@ fn function_key_gives_the_arrows_to_its_pane_despite_typed_text() {
 fn ctrl_c_asks_again_only_if_a_write_would_be_lost() {
     let mut putting = panes::lan(1..=3);
     assert_eq!(putting.clone().perform(Action::ClearOrQuit), Some(Effect::Quit));
-    putting.start_query(90.0, 1, Kind::Put, "color");
+    putting.perform(AppAction::ReportWrites(UnfinishedWrites { started: 1, ..UnfinishedWrites::default() }));
 
     let mut unsent = panes::lonely();
     unsent.apply(90.0, Event::RecordUnsent { key: Key::new("color"), kind: RecordKind::Value, query: None });
     let mut saved = unsent.clone().with_options(UiOptions { saves_records: true, ..UiOptions::default() });
     assert_eq!(saved.perform(Action::ClearOrQuit), Some(Effect::Quit));
 
-    for (mut world, loss) in [(putting, "abandon the running put"), (unsent, "lose 1 record that no peer has yet")] {
+    for (mut world, loss) in [(putting, "finish 1 running write"), (unsent, "lose 1 record that no peer has yet")] {
         assert_eq!(world.perform(Action::ClearOrQuit), None);
         assert_shows(&world.screen(120, 36), &format!("press again to quit and {loss}"));
         assert_eq!(world.perform(Action::ClearOrQuit), Some(Effect::Quit));

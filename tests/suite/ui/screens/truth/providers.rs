@@ -39,7 +39,7 @@ async fn start_with_provider() -> [NodeHarness; 3] {
 
 #[tokio::test]
 async fn provider_has_a_star_until_it_is_gone_or_withdraws() {
-    let [mut alice, bob, carol] = start_with_provider().await;
+    let [mut alice, bob, carol] = Box::pin(start_with_provider()).await;
     assert_shows(line_with(&lookup(&carol), "@ you"), "provides it");
     assert_shows(line_with(&lookup(&carol), &format!("▣ {}", name(&bob))), "sent");
 
@@ -89,7 +89,7 @@ async fn distant_provider_is_no_fifth_holder() {
 
 #[tokio::test]
 async fn announcement_keeps_what_was_confirmed() {
-    let [_alice, _bob, mut carol] = start_with_provider().await;
+    let [_alice, _bob, mut carol] = Box::pin(start_with_provider()).await;
     carol.run_ok("copies --providers film").await;
     carol.run_ok("crawl").await;
     carol.assert_succeeds("provide film", "Announced to 2 of the 2 closest peers known from the crawl").await;
@@ -98,7 +98,7 @@ async fn announcement_keeps_what_was_confirmed() {
 
 #[tokio::test]
 async fn query_for_the_wrong_kind_of_record_names_the_right_one() {
-    let [mut alice, _bob, _carol] = start_with_provider().await;
+    let [mut alice, _bob, _carol] = Box::pin(start_with_provider()).await;
     alice.run_ok("put color blue").await;
     alice.assert_fails("copies film", "try `copies --providers film`").await;
     alice.assert_fails("copies --providers color", "try `copies color`").await;
