@@ -305,16 +305,16 @@ impl Screen for Tty {
         if self.terminal.get_frame().area() != screen_area() {
             self.clear()?;
         }
+        if mem::take(&mut self.needs_rewrite) {
+            // Without synchronized updates, the cursor would be seen crossing the screen. `draw` shows it again.
+            self.terminal.hide_cursor()?;
+            repaint::forget_previous_frame(&mut self.terminal);
+            self.uncertain_rows = UncertainRows::default();
+        }
         let frame = self.terminal.draw(render)?.buffer;
         let rows = self.uncertain_rows.update(frame);
-        let whole_frame = mem::take(&mut self.needs_rewrite).then(|| frame.clone());
 
         let backend = self.terminal.backend_mut();
-        if let Some(frame) = whole_frame {
-            queue!(backend, SavePosition)?;
-            repaint::rewrite(backend, &frame)?;
-            queue!(backend, RestorePosition)?;
-        }
         for (y, row) in rows {
             queue!(backend, SavePosition)?;
             repaint::repaint(backend, y, &row)?;

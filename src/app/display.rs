@@ -121,6 +121,14 @@ impl DisplayState {
     /// Moves through the steps that were shown. Breaks if the action must not reach the present.
     fn turn_step(&mut self, ui: &Ui, action: &Action) -> ControlFlow<()> {
         let is_in_past = self.review.displayed().is_some();
+        if let Some(Step { snapshot, ui }) = self.review.displayed_mut()
+            && *action != Action::Tick
+        {
+            // An earlier step shows the hint about the mouse until the next input.
+            let hint =
+                if *action == Action::ExplainMouse { Action::ExplainMouse } else { AppAction::SetStatus(None).into() };
+            ui.update(hint, &snapshot.state, &snapshot.demo, snapshot.at);
+        }
         match action {
             Action::MovePage(..0) if is_in_past || ui.turns_steps() => self.review.go_back(self.present_step(ui)),
             Action::Tick | Action::Redraw | Action::Suspend => return ControlFlow::Continue(()),
@@ -128,8 +136,9 @@ impl DisplayState {
             Action::MovePage(_) | Action::AdvanceScript | Action::Open | Action::Step => {
                 self.review.go_forward(self.present_step(ui));
             }
+            Action::ExplainMouse | Action::Scroll(..) => {}
             // These were aimed at a screen that the present no longer has.
-            Action::Back | Action::Click(_) | Action::Scroll(..) | Action::EditScriptLine => {
+            Action::Back | Action::Click(_) | Action::EditScriptLine => {
                 self.review.return_to_present();
             }
             _ => {

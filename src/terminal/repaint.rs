@@ -5,8 +5,10 @@
 //! letters behind. Such a row is therefore blanked, and written again with the cursor placed after each such cell.
 
 use ratatui::{
+    Terminal,
     backend::Backend,
     buffer::{Buffer, Cell},
+    style::Modifier,
     text::Span,
 };
 
@@ -46,9 +48,12 @@ pub(super) fn repaint<B: Backend>(backend: &mut B, y: u16, row: &[Cell]) -> Resu
     write_row(backend, y, row)
 }
 
-/// Writes every cell of a frame over whatever the terminal shows.
-pub(super) fn rewrite<B: Backend>(backend: &mut B, frame: &Buffer) -> Result<(), B::Error> {
-    rows(frame).try_for_each(|(y, row)| write_row(backend, y, row))
+/// Makes the next frame write every cell over whatever the terminal shows. Unlike clearing, this does not flicker.
+pub(super) fn forget_previous_frame<B: Backend>(terminal: &mut Terminal<B>) {
+    // No view uses this style, so every cell of the next frame differs from these.
+    let previous = terminal.current_buffer_mut();
+    previous.set_style(previous.area, Modifier::HIDDEN);
+    terminal.swap_buffers();
 }
 
 fn rows(frame: &Buffer) -> impl Iterator<Item = (u16, &[Cell])> {

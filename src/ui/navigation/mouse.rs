@@ -73,7 +73,22 @@ impl Ui {
 
     /// Scrolls the list under the pointer down by `rows`, or up if negative.
     pub(in crate::ui) fn on_scroll(&mut self, target: ClickTarget, rows: i32, state: &State, demo: &DemoNetwork) {
+        // Enter advances a script only while the prompt has the focus, so its pictures never take that.
+        let is_picture = self.navigation.focus == Focus::Prompt && self.shown_script().is_some();
+        let is_browsing_queries = self.navigation.pane == Pane::Queries && !self.navigation.focus.is_at_prompt();
         match target {
+            // Outside the rows of its list, the Queries pane has only maps and figures.
+            ClickTarget::Pane(Pane::Queries) if !is_browsing_queries => return,
+            ClickTarget::Pane(Pane::Buckets) | ClickTarget::Row(Pane::Buckets, ..) | ClickTarget::Lookup(..)
+                if is_picture =>
+            {
+                return;
+            }
+            ClickTarget::Page | ClickTarget::PageRow(..) if is_picture => {
+                self.move_selection(Movement::By(rows), state, demo);
+                self.navigation.focus = Focus::Prompt;
+                return;
+            }
             ClickTarget::Pane(pane) | ClickTarget::Row(pane, _, Some(_)) => self.navigation.focus_pane(pane),
             ClickTarget::Page | ClickTarget::PageRow(..) => self.navigation.focus = Focus::Pane,
             ClickTarget::Lookup(..) if !self.navigation.pages.is_empty() => self.navigation.focus = Focus::Pane,

@@ -345,7 +345,9 @@ pub(crate) struct Position {
 #[derive(Clone, Copy)]
 pub(crate) enum MouseButton {
     Left = 0,
+    Right = 2,
     WheelUp = 64,
+    WheelDown = 65,
 }
 
 /// Starts a program, closes its terminal as soon as it shows `marker`, and returns the exit status.

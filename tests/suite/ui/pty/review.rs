@@ -8,7 +8,7 @@ use super::{
 };
 use crate::common::{
     SESSION_TIMEOUT, temp_dir,
-    terminal::{Terminal, key},
+    terminal::{BEGIN_FRAME, MouseButton, Position, Terminal, key},
     wait::Deadline,
 };
 
@@ -92,4 +92,41 @@ fn typing_returns_a_lecture_to_the_present() {
         session.assert_shows("After: 11.");
         session.terminate();
     }
+}
+
+#[test]
+fn mouse_loses_no_place_in_a_lecture() {
+    const ON_PICTURE: Position = Position { column: 97, row: 15 };
+    const MOUSE_HINT: &str = "mouse off";
+
+    let folder = temp_dir();
+    let path = write_file(&folder, "lecture.kad", "# Before: {nodes}.\nkill n3\n# After: {nodes}.\n");
+    let mut session = Terminal::start(&["demo", "12", "--script", &path]);
+    session.wait_for("Before: 12.");
+    session.use_mouse(MouseButton::WheelDown, ON_PICTURE);
+    session.run("", "After: 11.");
+
+    session.type_keys(key::PAGE_UP);
+    session.wait_for("Before: 12.");
+    session.use_mouse(MouseButton::Right, ON_PICTURE);
+    session.wait_for(MOUSE_HINT);
+    session.assert_shows("Before: 12.");
+    session.run("", "After: 11.");
+    session.assert_hides(MOUSE_HINT);
+}
+
+#[test]
+fn cursor_is_hidden_while_enter_rewrites_the_screen() {
+    const HIDE_CURSOR: &str = "\x1b[?25l";
+    const SHOW_CURSOR: &str = "\x1b[?25h";
+
+    let mut session = Terminal::start_small_demo();
+    let start = session.bytes().len();
+    session.run("put color blue", "acknowledged");
+
+    let output = String::from_utf8_lossy(&session.bytes()[start..]).into_owned();
+    let rewrite = output.split(BEGIN_FRAME).find_map(|frame| frame.split_once(" kadscope "));
+    let (before_logo, after_logo) = rewrite.expect("a frame has written the header again");
+    assert!(before_logo.rfind(HIDE_CURSOR) > before_logo.rfind(SHOW_CURSOR), "{before_logo:?}");
+    assert!(after_logo.contains(SHOW_CURSOR), "{after_logo:?}");
 }

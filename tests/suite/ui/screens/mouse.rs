@@ -229,3 +229,10 @@ mod slow {
         }
     }
 }
+
+#[test]
+fn right_click_leaves_the_explanation_open() {
+    let world = panes::lonely().after(Action::Explain).after(Action::ExplainMouse);
+    assert!(world.ui.explained_topic().is_some());
+    assert_shows(&world.screen(120, 30), "mouse off");
+}
