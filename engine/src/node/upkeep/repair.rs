@@ -1,18 +1,22 @@
 //! Decides whether this node's copy of a value yields to one that a lookup has found.
 //!
-//! The first rule that applies decides. A *rival* is a copy of another value that is not known to be older.
+//! A *rival* is a copy of another value that is not known to be older. An *update* is a rival that may have overwritten
+//! this node's value: its holder once had that value, or this node was away and has not replaced the rival itself.
 //!
-//! 1. The newest version that is newer than this node's wins. If a later run of this node has put it, this run stops
-//!    publishing.
+//! The first rule that applies decides:
+//!
+//! 1. If any copy has a newer version, this node takes the newest. But if a later run of this node has put that value,
+//!    as when this run started from a backup, it only stops publishing.
 //! 2. A value that has never reached a peer stays.
 //! 3. A holder takes a rival that the publisher of its own copy holds.
 //! 4. A holder whose value no peer shares takes the most common rival, if at least two peers have it.
 //! 5. A publisher that was away stops publishing if it finds an update from a later run of itself.
-//! 6. A publisher takes the most common update from someone else, if more peers have it than its own value, and it has
-//!    not lost to that value before.
+//! 6. A publisher takes the most common update from someone else, if more peers have it than its own value. It ignores
+//!    the last value that has lost to its own, which peers without versions may still hold.
 //! 7. Otherwise, the value stays.
 //!
-//! Rules 3 to 6 are postponed while any holder has not told its version. `docs/internals/versions.md` has the reasons.
+//! Rules 3 to 6 do not count holders that have merely followed a majority, and are postponed while any holder has not
+//! told its version. `docs/internals/versions.md` has the reasons.
 
 use std::time::SystemTime;
 
@@ -79,7 +83,7 @@ impl<'a> Comparison<'a, '_> {
         {
             return Repair::Outdated(copy);
         }
-        let from_others = self.updates().filter(|copy| !self.has_same_publisher(copy) && !self.has_lost_before(copy));
+        let from_others = self.updates().filter(|copy| !self.has_same_publisher(copy) && !self.is_defeated(copy));
         self.yield_to_majority(from_others, self.count(self.held.stamp.digest) + 1)
     }
 
@@ -123,7 +127,8 @@ impl<'a> Comparison<'a, '_> {
         self.found.iter().any(|copy| copy.stamp.digest == digest && self.held.stamp.is_newer_than(copy.stamp))
     }
 
-    fn has_lost_before(&self, copy: &FoundCopy) -> bool {
+    /// Returns whether a copy has the last value that has lost to this node's.
+    fn is_defeated(&self, copy: &FoundCopy) -> bool {
         self.entry.defeated.as_deref() == Some(&(copy.stamp.digest, copy.publisher))
     }
 
