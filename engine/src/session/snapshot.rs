@@ -68,6 +68,7 @@ pub(super) fn to_events(state: &State, now: Timestamp) -> Vec<Event> {
     for record in state.unsent_records.iter() {
         events.push(Event::RecordUnsent { key: record.key.clone(), kind: record.kind, query: None });
     }
+    // This ends the snapshot, so all peers, buckets and records must precede it.
     events.push(Event::Node(NodeEvent::Requests(Box::new(state.requests.snapshot(now)))));
 
     events.extend(state.queries.running().map(query_started_event).map(Event::Node));

@@ -236,6 +236,8 @@ pub enum NodeEvent {
         failure: Failure,
     },
     /// A summary of the requests so far. The time of each listed request is how long ago it arrived.
+    ///
+    /// This event also ends a snapshot: the peers, buckets and records that precede it are complete.
     Requests(Box<Requests<Duration>>),
     /// The addresses at which the program has confirmed that other machines can reach this node.
     ExternalAddresses {

@@ -49,6 +49,7 @@ impl Reporter {
         events.extend(self.history.expired_record_events());
 
         events.extend(self.history.finished_query_events());
+        // This ends the snapshot, so all peers, buckets and records must precede it.
         events.push(NodeEvent::Requests(Box::new(self.requests.map_time(Instant::elapsed))));
         self.snapshot_running_queries(kad, reader, upcoming_reports, &mut events);
         events
