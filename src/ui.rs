@@ -74,7 +74,7 @@ enum Layer {
     Script,
 }
 
-/// Who the screen is drawn for.
+/// The audience that the screen is drawn for, which determines how much detail it shows.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 pub enum ScreenMode {
     /// The user at the keyboard, who sees everything.
@@ -146,7 +146,7 @@ impl Ui {
 
     /// Applies an action, and returns the effects that the app must carry out in order.
     pub fn update(&mut self, action: Action, state: &State, demo: &DemoNetwork, now: Timestamp) -> Vec<Effect> {
-        // The app sends some of these for every frame, so they skip the work below.
+        // The app sends some of these actions for every frame, so they skip the work that input and ticks need.
         if let Action::App(action) = action {
             self.apply_app_action(action, state);
             self.follow_newest_request(state);
@@ -159,7 +159,7 @@ impl Ui {
         let effect = match action {
             // A tick is not user input, so it must not dismiss a message or a request for confirmation.
             Action::Tick => self.on_tick(state, demo),
-            // The hint replaces any question, and changes nothing else.
+            // The hint replaces any "press again" message, so the pending confirmation is canceled with it.
             Action::ExplainMouse => {
                 self.status.pending_confirmation = None;
                 self.show_error(MOUSE_HINT)
@@ -198,7 +198,8 @@ impl Ui {
         self.mode == ScreenMode::WebPage
     }
 
-    /// Returns what is known about the stores of other nodes, apart from what this node has seen.
+    /// Returns the source of facts about other nodes' records that this node could not observe itself. Only a demo
+    /// network, live or recorded, provides such facts.
     pub fn oracle<'a>(&self, demo: &'a DemoNetwork) -> Oracle<'a> {
         match (demo.exists(), self.is_live()) {
             (false, _) => Oracle::None,
@@ -238,7 +239,10 @@ impl Ui {
         }
     }
 
-    /// Returns whether an action can move the focus to a list by key, or hide the selected row.
+    /// Returns whether the focused list may need a new selection after `action`.
+    ///
+    /// This is true of actions that can focus a list without choosing a row, such as Tab, and of edits to the filter,
+    /// which can hide the selected row.
     fn selects_row(&self, action: &Action) -> bool {
         match action {
             Action::ShowView(_)
@@ -271,7 +275,7 @@ impl Ui {
         ) {
             self.navigation.scroll = ScrollOffsets::default();
         }
-        // The overlay stays open while the user looks around.
+        // The `?` overlay stays open while the user navigates or steps a query. Esc closes it in `go_back`.
         let was_explaining = self.navigation.is_explaining;
         self.navigation.is_explaining &= matches!(
             action,
@@ -318,7 +322,7 @@ impl Ui {
                 self.navigation.requests_view = sort::next_variant(self.navigation.requests_view);
             }
             Action::NextView if self.followed_query(state).is_none() => {} // There is no lookup to show.
-            // A query's page has no table of queries.
+            // A query's page has no table of queries, so it only alternates between the diagram and the timeline.
             Action::NextView if self.top_page().is_some() => {
                 let is_timeline = self.navigation.lookup_view == LookupView::Timeline;
                 self.navigation.lookup_view = if is_timeline { LookupView::Diagram } else { LookupView::Timeline };
@@ -360,7 +364,8 @@ impl Ui {
         if self.is_presenting() && self.is_guessing() && pages > 0 {
             return self.leave_guess(state);
         }
-        // One press too many after retracing a script must not take the focus away from it.
+        // While Page Up and Page Down move through a script's steps, pressing Page Down at the newest step must not
+        // move a list's selection instead.
         if !self.turns_steps() {
             self.move_selection(Movement::By(pages.saturating_mul(ROWS_PER_PAGE)), state, demo);
         }
@@ -391,7 +396,8 @@ impl Ui {
         self.script.as_ref().is_some_and(|script| script.quiz().is_some())
     }
 
-    /// Returns the variable that a script or a recorded caption is asking for. Its value must stay off the screen.
+    /// Returns the variable that the current quiz asks for, in a live script or in a recording. Views must hide its
+    /// value, which is the answer.
     pub fn quiz(&self, demo: &DemoNetwork) -> Option<ScriptVariable> {
         if self.is_live() {
             self.script.as_ref().and_then(Script::displayed_quiz)
@@ -405,13 +411,13 @@ impl Ui {
         self.navigation.focus != Focus::Prompt || self.innermost_layer().is_some()
     }
 
-    /// Returns whether Esc closes something other than a script.
+    /// Returns whether Esc would return the focus to the prompt, or close a layer other than the script.
     fn has_open_layer(&self) -> bool {
         self.navigation.focus != Focus::Prompt || self.innermost_layer().is_some_and(|layer| layer != Layer::Script)
     }
 
-    /// Shows the view for a function key. Pressing the key of the focused pane toggles its zoom, or leaves it if it is
-    /// a full-screen pane.
+    /// Shows the view for a function key. If that pane already has the focus, the key toggles the zoom instead, or
+    /// closes the pane if it is a full-screen pane.
     fn show_view(&mut self, number: u8, state: &State, demo: &DemoNetwork) {
         let view = usize::from(number).checked_sub(1).and_then(|index| FUNCTION_KEY_VIEWS.get(index).copied());
         // The keymap only produces numbers that are in range.
@@ -466,7 +472,8 @@ impl Ui {
         }
     }
 
-    /// Returns whether the user may have typed `q` only to close a page, as in a pager.
+    /// Returns whether the prompt contains the `quit` command while a page is open. The user may have typed `q` only to
+    /// close the page, as in a pager.
     pub fn is_typing_quit_on_page(&self) -> bool {
         self.top_page().is_some() && command_for_line(self.prompt.line()).is_some_and(|spec| spec.name == "quit")
     }

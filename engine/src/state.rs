@@ -51,7 +51,7 @@ use records::{copies::CopyHistory, holders::Sightings};
 /// A hash map with a fast hasher, for maps that are accessed on every event.
 type HashMap<K, V> = std::collections::HashMap<K, V, foldhash::fast::RandomState>;
 
-/// How many empty buckets are listed for a node that is alone, to show where its peers will go.
+/// How many empty buckets are listed for a node that knows no peers, to show where peers will appear.
 const LONE_BUCKETS: u16 = 4;
 
 /// Everything that is known about one node.
@@ -59,13 +59,14 @@ const LONE_BUCKETS: u16 = 4;
 pub struct State {
     /// The settings that the node reported at startup. The mode is kept up to date.
     pub session: SessionInfo,
-    /// A session timestamp and the matching wall-clock time, if the clock has been set since startup.
+    /// A session timestamp and the matching wall-clock time. If present, this pair is used instead of the session's
+    /// start time to convert timestamps, for example after the system clock has changed.
     pub wall_clock_anchor: Option<(Timestamp, SystemTime)>,
     /// This node's position in the keyspace.
     pub position: Position,
     /// How many leading bits of a position matter. This is less than [`KEY_BITS`] if the session has short IDs.
     pub id_bits: u16,
-    /// The addresses that are most useful to others come first.
+    /// The addresses that the node listens on, starting with those that are most useful to other nodes.
     pub listen_addresses: Vec<Multiaddr>,
     pub lan_address: Option<IpAddr>,
     /// The latest verdicts on whether peers can dial this node's public addresses.
@@ -80,16 +81,19 @@ pub struct State {
     pub turnover: TurnoverLog,
     pub address_log: AddressLog,
     pub buckets: Buckets,
-    /// The most entries that the routing table has had between the user's queries. Layouts that follow it stay still.
+    /// The largest size that the routing table has reached, measured only while none of the user's queries is running.
+    /// Views base their layout on this rather than on the current size, so that the layout rarely changes.
     pub peak_table_size: usize,
     pub queries: Queries,
     /// The rules that the node's lookups are checked against. If `None`, they are derived from the session.
     pub rule_set: Option<RuleSet>,
-    /// When the last snapshot began. The queries in that snapshot started earlier.
+    /// When the last snapshot of an already running node began. A query that is reported at exactly this time is part
+    /// of the snapshot, so it actually started earlier.
     pub snapshot_at: Option<Timestamp>,
-    /// How far back the notices and routing table changes would reach if none had been discarded.
+    /// The times from which notices and routing table changes have been collected. The oldest entries may have been
+    /// discarded since, which [`State::history_start`] takes into account.
     pub observed_since: HistoryStart,
-    /// When this node was last selected.
+    /// When the session last switched to this node, as `be` does in a demo network.
     pub selected_at: Timestamp,
     /// Whether the node has reported its session since it was last selected.
     pub has_session: bool,
@@ -97,8 +101,11 @@ pub struct State {
     pub has_snapshot: bool,
     /// Whether a bootstrap has finished with at least one response.
     pub has_bootstrapped: bool,
-    /// The last peer that requested the peers closest to this node, provided that the routing table contained no other
+    /// The peer that last requested the peers closest to this node, or `None` if the routing table contained any other
     /// peer at the time.
+    ///
+    /// Kubo before 0.30 tests a newcomer with such a request, and rejects it if the response lists no peers. See
+    /// [`State::rejected_by`].
     pub newcomer_check_by: Option<PeerId>,
     /// The routing tables that other peers reported.
     pub remote_tables: RemoteTables,
@@ -113,7 +120,7 @@ pub struct State {
     pub requests: RequestLog,
     /// The contents of the node's store.
     pub records: Records,
-    /// The node's own records that are waiting for a server to be sent to.
+    /// The node's own records that will be sent once it finds a DHT server.
     pub unsent_records: UnsentRecords,
     /// The latest changes to the routing table.
     pub routing_changes: RoutingChangeLog,
@@ -123,7 +130,7 @@ pub struct State {
     pub copy_history: CopyHistory,
     pub sightings: Sightings,
     pub crawls: CrawlHistory,
-    /// The facts that only an external program reports.
+    /// What an external program has reported about its node, such as its external addresses.
     pub program: ProgramReport,
 }
 
@@ -174,18 +181,19 @@ impl State {
         }
     }
 
-    /// Returns the space of the IDs if they are short enough to calculate with by hand.
+    /// Returns the ID space if the session uses short IDs, such as the 4-bit ID `0111`, or `None` for full-length IDs.
     pub fn short_ids(&self) -> Option<IdSpace> {
         IdSpace::new(self.id_bits)
     }
 
-    /// Returns whether this is a regular kadscope node that knows no other.
+    /// Returns whether this node knows no peers. This is always `false` for a demo node or an external program's node.
     pub fn is_alone(&self) -> bool {
         let knows_nobody = self.peers.is_empty() && self.buckets.entry_count() == 0;
         knows_nobody && !self.session.is_demo() && self.explain_empty_program_table().is_none()
     }
 
-    /// Returns how many buckets are worth listing: all of them if IDs are short, or else up to the closest peer.
+    /// Returns how many buckets to list: all of them if IDs are short, and otherwise those up to the bucket of the
+    /// closest peer. A node that is alone lists a few empty buckets.
     pub fn bucket_count(&self) -> u16 {
         if self.is_alone() {
             return LONE_BUCKETS;

@@ -74,7 +74,7 @@ pub enum Action {
     /// Insert `jump` into the prompt, so that the user can add a time.
     JumpTo,
     Help,
-    /// Explain the focused pane or page in an overlay, or in its glossary if the overlay is already open.
+    /// Open the overlay that explains the focused pane or page. If the overlay is already open, open the glossary.
     Explain,
     Click(ClickTarget),
     /// Scroll down by this many rows, or up if negative.
@@ -92,21 +92,22 @@ pub enum Action {
     Suspend,
     /// Clear the current input, or quit if it is empty.
     ClearOrQuit,
-    /// Quit. This must be repeated if it would end a demo network or a recording.
+    /// Quit. If that would discard a demo network or stop a recording, the user must press the key again to confirm.
     Quit,
     App(AppAction),
 }
 
-/// A change that does not come from the user. Unlike input, it dismisses no message and no request for confirmation.
+/// A change that comes from the app rather than from the user. Unlike input, it does not implicitly clear the status
+/// message or cancel a pending confirmation.
 #[derive(Clone, PartialEq, Debug)]
 pub enum AppAction {
     /// Replace or clear the status message.
     SetStatus(Option<StatusMessage>),
-    /// Report the new position of the player, or the state of its connection.
+    /// Report a new playback position, or a change in the connection to a remote node.
     SetSource(Source),
     /// Report whether events are being recorded.
     SetRecording { is_recording: bool },
-    /// Report which command waits for an earlier one, if any.
+    /// Set or clear the notice that says why a queued command has not started yet.
     SetWaitingNotice(Option<String>),
     /// Report the writes that the node in this process has not finished.
     ReportWrites(UnfinishedWrites),
@@ -120,7 +121,7 @@ pub enum AppAction {
     OpenPage(Page),
     /// Limit how far the top page is scrolled. Only a drawn frame reveals how long the page is.
     ClampScroll { max_scroll: u16 },
-    /// Limit how far the wheel has scrolled each area of the last frame.
+    /// Limit the scroll offset of each area to the maximum that the last frame could show.
     ClampAreaScroll(ScrollOffsets),
     /// Report whether the last frame showed one pane at a time.
     ReportLayout { has_tabs: bool },
@@ -136,11 +137,11 @@ impl From<AppAction> for Action {
     }
 }
 
-/// Where the displayed step of a script lies among those that have been shown.
+/// The position of the displayed step among the script's past steps, which the user can review with Page Up.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 pub struct ReviewPosition {
     pub has_previous: bool,
-    /// The distance from the present.
+    /// How many steps the user has gone back. This is 0 while the current step is displayed.
     pub steps_back: usize,
 }
 
@@ -196,7 +197,7 @@ pub enum ClickTarget {
     Candidate(usize),
     /// The completion menu, outside of any candidate.
     Menu,
-    /// A notice above the prompt whose end only the log has.
+    /// A truncated notice above the prompt. A click opens the log, which has the full text.
     CutNotice,
     /// An entry in the function key bar, identified by the number of its view.
     View(u8),

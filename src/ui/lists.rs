@@ -1,4 +1,4 @@
-//! The rows of each pane. The selection moves among these rows, and the view draws the ones around it.
+//! The rows of each pane. The selection moves among these rows, and the view draws those near the selected row.
 
 pub(crate) mod crawl_list;
 pub(crate) mod filter;
@@ -90,8 +90,8 @@ impl Ui {
         rows.filter(MAX_FILTERED_PEERS, move |peer| filter.matches_peer(peer))
     }
 
-    /// Returns the buckets by common prefix length, including empty ones between others. A bucket matches the filter if
-    /// any of its peers does.
+    /// Returns the buckets in order of common prefix length, including empty ones. A bucket matches the filter if any
+    /// of its peers does.
     pub fn bucket_rows<'a>(&'a self, anchor: RowAnchor, state: &'a State, demo: &'a DemoNetwork) -> Rows<'a, u16> {
         let has_matching_peer =
             |cpl: &u16| self.bucket_peer_rows(*cpl, RowAnchor::Top, state, demo).below.next().is_some();
@@ -197,11 +197,14 @@ impl Ui {
         }
     }
 
-    /// Returns the query whose lookup is shown.
+    /// Returns the *followed* query, whose lookup is shown. This is the first of the following that exists:
     ///
-    /// This is the selected query, or the one that a caption describes, or else the newest one that a command started,
-    /// or else the newest one that the observed application started. Kademlia's automatic queries are skipped, because
-    /// they would take over the view every few minutes.
+    /// 1. The selected query.
+    /// 2. The query that the current caption describes.
+    /// 3. The newest query that a command started.
+    /// 4. The newest query that the observed application started.
+    ///
+    /// Kademlia's automatic queries are skipped, because they would take over the view every few minutes.
     pub fn followed_query<'a>(&self, state: &'a State) -> Option<&'a Query> {
         let newest = |predicate: fn(&Query) -> bool| {
             let all = state.queries.iter().filter(|query| predicate(query));
@@ -233,7 +236,8 @@ fn latest_round<'a>(state: &'a State, query: &'a Query) -> &'a Query {
     rounds.max_by_key(|round| round.id).unwrap_or(query)
 }
 
-/// Returns as much of a value as a list shows and searches. Text is cut between two characters.
+/// Returns the part of a value that a list shows and that its filter searches: at most the first [`MAX_SHOWN`] bytes,
+/// without splitting a UTF-8 character.
 pub fn value_prefix(value: &[u8]) -> &[u8] {
     let is_continuation_byte = |index: usize| value.get(index).is_some_and(|byte| byte & 0xc0 == 0x80);
     let end = (MAX_SHOWN - 3..=MAX_SHOWN).rfind(|index| !is_continuation_byte(*index)).unwrap_or(MAX_SHOWN);

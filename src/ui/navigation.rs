@@ -40,7 +40,10 @@ impl Focus {
     }
 }
 
-/// Who decides which pane is shown.
+/// Whether the window shows one pane at a time, as tabs, and how the visible tab is picked.
+///
+/// While this is `Automatic`, typing a query switches to the Queries tab. Once the user picks a tab, it becomes
+/// `Chosen`, and that tab stays visible.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 enum Tabs {
     /// The window shows all panes.
@@ -58,12 +61,12 @@ pub(super) struct Navigation {
     pub(super) pane: Pane,
     /// The pane to return to when a full-screen pane is closed.
     pub(super) previous_pane: Pane,
-    /// The focus to restore along with that pane.
+    /// The focus to restore when a full-screen pane is closed.
     focus_before_full_screen: Focus,
     /// The selected row of each pane.
     pub(super) selected: HashMap<Pane, Row>,
-    /// The pane, Queries or Requests, whose row was selected only because the pane got the focus. That selection ends
-    /// when the focus leaves, so that the pane follows new rows again.
+    /// The pane, Queries or Requests, in which a row was selected automatically when the pane gained the focus. That
+    /// selection is cleared when the focus leaves, so that the pane shows its newest entry again.
     pub(super) preselected: Option<Pane>,
     /// The common prefix length of the open bucket. While a bucket is open, the selection moves among its peers.
     pub(super) open_bucket: Option<u16>,
@@ -75,7 +78,8 @@ pub(super) struct Navigation {
     pub(super) pages: Vec<OpenPage>,
     /// The focus to restore when the last page is closed.
     focus_before_page: Focus,
-    /// The `table` command whose page opens once it has ended.
+    /// The running `table` command, if it was given an address without a peer ID. Its page opens only when the command
+    /// has finished, because the peer is unknown until then.
     pub(super) pending_table: Option<CommandId>,
     /// The view and sort order of the Nodes pane.
     pub(super) nodes: NodeListState,
@@ -121,7 +125,7 @@ impl Navigation {
         }
     }
 
-    /// Leaves a full-screen pane for the pane or the prompt from which it was opened.
+    /// Closes a full-screen pane, and returns to the pane or the prompt from which it was opened.
     pub(super) fn close_full_screen_pane(&mut self) {
         let focus = if self.focus.is_at_prompt() { self.focus } else { self.focus_before_full_screen };
         self.focus_pane(self.previous_pane);
@@ -165,7 +169,8 @@ impl Navigation {
         }
     }
 
-    /// Puts a page on top and focuses it. Typed text still goes to the prompt. If the page is already open, it moves.
+    /// Puts a page on top of the stack and focuses it. Typed text still goes to the prompt. If the same page is already
+    /// in the stack, the older entry is removed.
     pub(super) fn push_page(&mut self, page: OpenPage) {
         if self.pages.is_empty() {
             self.focus_before_page = if self.focus.is_at_prompt() { Focus::Prompt } else { Focus::Pane };

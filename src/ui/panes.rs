@@ -49,10 +49,10 @@ impl Pane {
 /// How the followed lookup is shown.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Default, VariantArray)]
 pub enum LookupView {
-    /// The peers in their hops. If there is room, the bars of the timeline are beside them.
+    /// The peers, arranged by hop. If there is room, the bars of the timeline are drawn beside them.
     #[default]
     Diagram,
-    /// The same rows, with bars in place of the hops.
+    /// The peers, each with a bar that shows when its request started and how long it took.
     Timeline,
     /// The lookup is hidden, which leaves more space for the list of queries.
     QueryTable,

@@ -1,7 +1,8 @@
 //! Plays a script in the UI.
 //!
-//! The player suggests one command at a time in the prompt, shows its caption, and waits for the user. A query advances
-//! by one step each time the user presses Enter.
+//! A script is a sequence of *cues*, each of which is a line of the script together with its caption. The player
+//! suggests one command at a time in the prompt, shows its caption, and waits for the user. A query advances by one
+//! step each time the user presses Enter.
 
 pub(super) mod deviation;
 mod guess;
@@ -62,7 +63,7 @@ impl Ui {
         self.active_script().is_some_and(Script::is_offered_tour)
     }
 
-    /// Returns whether a script has paused the queries in order to step through one.
+    /// Returns whether a script has paused the node's queries so that the user can step through the script's query.
     pub fn is_script_stepping(&self) -> bool {
         self.shown_script().is_some_and(Script::has_paused)
     }
@@ -133,7 +134,7 @@ impl Ui {
         self.navigation.unfreeze();
         self.prompt.refused = None;
 
-        // Enter may follow the key that closed a guess before the next tick has handled it.
+        // The next tick normally finishes a guess whose page was closed, but Enter may arrive before that tick.
         if self.has_closed_script_guess()
             && let Some(effect) = self.finish_script_guess(demo)
         {
@@ -158,7 +159,8 @@ impl Ui {
         }
 
         if script.quiz().is_some() {
-            // A second Enter is needed, because the first may have been meant for the preceding lookup.
+            // Outside a presentation, revealing the answer takes a second Enter, because the first may have been meant
+            // to step the preceding lookup.
             if is_presenting || script.confirm_reveal() {
                 script.answer_quiz(None, state, demo);
             } else {
@@ -200,7 +202,8 @@ impl Ui {
         }
     }
 
-    /// Returns to a suspended script, and to the node that its captions are about.
+    /// Resumes a suspended script. If the user has switched nodes, this switches back to the node that the captions are
+    /// about.
     fn resume_script(&mut self, state: &State, demo: &DemoNetwork) -> Option<Effect> {
         self.check_tour_key(state, demo);
         let script = self.script.as_mut()?;
@@ -224,8 +227,10 @@ impl Ui {
         None
     }
 
-    /// Returns whether a guess opens together with its question. A lecturer's own script waits for a key in between,
-    /// and a web page merges the two steps itself.
+    /// Returns whether the page for a guess opens automatically when its question appears, as in the tour and lessons.
+    ///
+    /// A user's own script shows the question first and opens the page on the next Enter. So does a script that is
+    /// exported as a web page, because the exporter merges those two steps itself.
     pub fn opens_guesses(&self) -> bool {
         !self.is_web_page() && self.shown_script().is_some_and(Script::is_built_in)
     }
@@ -244,7 +249,8 @@ impl Ui {
         let opens_guesses = self.opens_guesses();
         let script = self.script.as_mut()?;
         script.open_guess(state);
-        // Old feedback would seem to be about the new guess, so it stays only if there was no time to read it.
+        // Clear the previous feedback, which would seem to refer to the new guess. If the guess opened automatically,
+        // keep the feedback, because the user has had no time to read it.
         if !opens_guesses {
             script.clear_feedback();
         }
@@ -253,7 +259,8 @@ impl Ui {
         None
     }
 
-    /// Closes the guess of a suspended script. If it is unanswered, it is asked again afterwards.
+    /// Closes the page of an open guess if the script is suspended. An unanswered guess is asked again when the script
+    /// resumes.
     pub(super) fn postpone_script_guess(&mut self) {
         let Some(script) = self.script.as_mut().filter(|script| script.is_suspended() && script.is_guessing()) else {
             return;
@@ -357,7 +364,7 @@ impl Ui {
             script.advance();
             script.delay_next_lesson(self.now);
             let effect = self.execute_for_audience(line, command, state, demo);
-            // Even on a text page, Enter must continue the script.
+            // Focus the prompt even if the command opened the help or the log, so that Enter continues the script.
             self.navigation.focus = Focus::Prompt;
             return effect;
         }
@@ -380,7 +387,8 @@ impl Ui {
         Some(node_command_effect(NodeCommand::Pause))
     }
 
-    /// Takes note of a command that has just been submitted. It is the script's query, or perhaps a deviation.
+    /// Handles a command that has just been submitted. If it starts the script's query, the script stores its ID. If it
+    /// comes from the user, it may be recorded as a [`Deviation`].
     pub(super) fn on_command_submitted(&mut self, command: &Command, command_id: CommandId, state: &State) {
         if let Some(script) = &mut self.script {
             script.on_submitted(command, command_id);
@@ -394,7 +402,8 @@ impl Ui {
         self.check_deviations(state);
     }
 
-    /// The first captions of the tour point at nodes that do not have its value yet.
+    /// Reports a deviation if the tour's key is already stored before the tour has run its `put`. The first captions
+    /// assume that no node holds the value yet.
     fn check_tour_key(&mut self, state: &State, demo: &DemoNetwork) {
         if let Some(script) = self.script.as_mut().filter(|script| script.is_before_tour_put())
             && let Some(record) = script.upcoming_record()
@@ -412,7 +421,7 @@ impl Ui {
         }
     }
 
-    /// Lets the script's query run freely before `command` runs. Otherwise the command would be blocked by the pause.
+    /// Resumes the queries that the script has paused, if the pause would otherwise block the user's `command`.
     pub(super) fn release_script_query(&mut self, command: &Command) {
         if let Some(script) = &mut self.script {
             self.stepping.resume_before_effect |= script.yield_to(command);

@@ -40,14 +40,15 @@ pub struct RefusedLine {
 #[derive(Clone, Debug, Default)]
 pub struct Prompt {
     pub input: Input,
-    /// This is shown above the prompt until the next line is submitted.
+    /// The line that was just refused, with its error. It is shown above the prompt until the next line is submitted.
     pub refused: Option<RefusedLine>,
     /// The refused lines in the history, which are not worth suggesting.
     invalid_lines: HashSet<String>,
-    /// The meaning of `interpreted_line`. This is cached because computing it may scan a million nodes.
+    /// How the key or peer in `interpreted_line` is interpreted. This is cached because resolving a peer's name may
+    /// scan a million nodes.
     interpretation: Option<Interpretation>,
     interpreted_line: String,
-    /// Whether the line has come from `queued_lines`, to which it returns if the history takes its place.
+    /// Whether the current line came from `queued_lines`. If so, recalling a history line puts it back in the queue.
     is_from_queue: bool,
     /// The completion candidates that are currently offered.
     pub candidates: Vec<Candidate>,
@@ -196,7 +197,8 @@ impl Prompt {
         self.replace_line(&next.unwrap_or_default());
     }
 
-    /// Keeps the line while one from the history takes its place.
+    /// Saves the current line before a history line replaces it. A line from `queued_lines` returns to that queue, and
+    /// any other line becomes the `draft`.
     fn set_line_aside(&mut self) {
         self.draft = self.line().to_owned();
         if mem::take(&mut self.is_from_queue) && !self.is_empty() {
@@ -213,7 +215,7 @@ impl Prompt {
         }
     }
 
-    /// Submits a line that cannot run.
+    /// Refuses the current line and shows `error`. The line still goes to the history, so that the user can correct it.
     pub(super) fn reject(&mut self, mut error: ParseError, at: Timestamp) {
         if error.recommends_pages {
             error.message.push_str(crate::report::key_names::PAGE_KEYS_HINT);
@@ -271,7 +273,8 @@ impl Prompt {
         if line.trim().is_empty() || !is_typing || !self.candidates.is_empty() {
             return None;
         }
-        // If the line already names a command, Enter runs that one, so no other may be suggested.
+        // If the line already names a command, Enter runs that command, so the suggestion must not turn it into
+        // another.
         let typed = command_for_line(line).map(|spec| spec.name);
         let keeps_command = |rest: &String| {
             typed.is_none_or(|name| command_for_line(&format!("{line}{rest}")).is_some_and(|spec| spec.name == name))

@@ -12,7 +12,8 @@ pub struct StepId {
 }
 
 impl Ui {
-    /// Returns the step that the script shows, or `None` while it is paused or on its way to the next one.
+    /// Returns the step that the script currently shows, or `None` if there is nothing to save for review, as when the
+    /// script is suspended or between two steps.
     pub fn script_step(&self, state: &State) -> Option<StepId> {
         let script = self.shown_script().filter(|script| !script.is_derailed())?;
         if !self.is_live() || self.is_web_page() {
@@ -54,7 +55,8 @@ impl Ui {
         self.review_position
     }
 
-    /// Returns a copy for showing this step again, without typed text and the messages about it.
+    /// Returns a copy of the UI for showing this step again later, with an empty prompt and no status message or
+    /// waiting notice.
     #[must_use]
     pub fn for_review(&self) -> Self {
         let status = Status { message: None, waiting_notice: None, ..self.status.clone() };

@@ -35,7 +35,7 @@ impl From<PlaybackState> for Source {
 }
 
 impl Ui {
-    /// Returns the state of the player, or `None` if the source is live.
+    /// Returns the playback state of a recording or remote node, or `None` if the source is live.
     pub fn playback(&self) -> Option<&PlaybackState> {
         self.source.playback()
     }

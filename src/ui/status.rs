@@ -8,7 +8,7 @@ use kadscope_engine::{
     state::{DemoNetwork, Notice, State, notices::NoticeKind},
 };
 
-/// A step that cannot be undone, so its key has to be pressed twice.
+/// An action that cannot be undone, so its key has to be pressed twice.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(super) enum Confirmation {
     Quit,
@@ -21,14 +21,14 @@ pub(super) enum Confirmation {
 pub(super) struct Status {
     /// Feedback on the last key press, such as what was copied or why nothing happened.
     pub(super) message: Option<StatusMessage>,
-    /// The step that the next key press can confirm.
+    /// The action that the next key press can confirm.
     pub(super) pending_confirmation: Option<Confirmation>,
     /// When the user last ran `clear`. Older notices are hidden.
     pub(super) cleared_at: Option<Timestamp>,
     /// The peer whose ID the last key press copied. The next press copies its address.
     pub(super) copied_peer: Option<PeerId>,
     pub(super) is_recording: bool,
-    /// Says which command waits for an earlier one.
+    /// The notice that says why a queued command has not started yet.
     pub(super) waiting_notice: Option<String>,
     pub(super) writes: UnfinishedWrites,
 }
@@ -39,7 +39,8 @@ impl Ui {
         self.status.message.as_ref()
     }
 
-    /// Returns a notice about the last command that waits for an earlier one.
+    /// Returns a notice that says why the last queued command has not started yet, for example because it must wait for
+    /// an earlier command.
     pub fn waiting_notice(&self) -> Option<&str> {
         self.status.waiting_notice.as_deref()
     }
@@ -55,9 +56,11 @@ impl Ui {
         None
     }
 
-    /// Returns the visible notices, newest first. Presentations and the tour show only results. Query results are
-    /// hidden during the tour, whose diagram already shows them, and during a quiz, whose answer they could reveal.
-    /// A script pauses and resumes queries without mentioning it.
+    /// Returns the visible notices, newest first.
+    ///
+    /// Presentations and the tour show only results. Query results are hidden during the tour, whose diagram already
+    /// shows them, and during a quiz, whose answer they could reveal. Notices about a script's own pausing, stepping
+    /// and resuming are hidden too.
     pub fn visible_notices<'a>(
         &self,
         state: &'a State,
@@ -77,7 +80,8 @@ impl Ui {
             .filter(move |notice| !(hides_query_results && matches!(notice.kind, NoticeKind::QueryFinished { .. })))
     }
 
-    /// Quits for Ctrl-C, which also asks about unfinished writes and about records that no peer has.
+    /// Handles Ctrl-C. This is like `request_quit`, but also asks for confirmation if writes are unfinished, or if
+    /// quitting would lose records that no peer has yet.
     pub(super) fn interrupt(
         &mut self,
         confirmed: Option<Confirmation>,
@@ -93,7 +97,7 @@ impl Ui {
         None
     }
 
-    /// Takes in the number of unfinished writes, and keeps an open question about them true.
+    /// Stores the counts of unfinished writes. If Ctrl-C is awaiting confirmation, its message is updated to match.
     pub(super) fn on_writes_reported(&mut self, writes: UnfinishedWrites, state: &State) {
         self.status.writes = writes;
         if self.status.pending_confirmation == Some(Confirmation::Interrupt) {

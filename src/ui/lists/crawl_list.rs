@@ -72,7 +72,8 @@ impl<'a> CrawlList<'a> {
         let mut list = Self { crawl, sort: ui.crawl_sort(), origin, entries };
 
         let filter = ui.filter_for(Pane::Nodes);
-        // The crawl has no name for this node, or for a peer that it did not reach.
+        // Also match the names in `state`, because the crawl records no name for this node or for peers that it did not
+        // reach.
         let claims =
             state.peers.filter_candidates().take_while(|_| !filter.is_empty()).map(|peer| (peer.id, &peer.name));
         let named: BTreeSet<usize> = claims

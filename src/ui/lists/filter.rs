@@ -20,18 +20,19 @@ use kadscope_engine::{
     },
 };
 
-/// A shorter pattern would occur in the hidden start of many peer IDs.
+/// The minimum length of a pattern that `matches_name` compares with the whole peer ID. Shorter patterns are compared
+/// only with the short ID on the screen, because they would match the hidden part of many IDs by chance.
 const MIN_WHOLE_ID_PATTERN: usize = 7;
 
 pub(crate) struct Filter<'a> {
     pattern: &'a str,
     /// The key that the pattern would stand for in a command, such as the multihash of a CID.
     key: Option<Key>,
-    /// The demo node that it would stand for, such as `1010` for `n10`.
+    /// The demo node that the pattern would stand for in a command. With 4-bit IDs, for example, `1010` is `n10`.
     node: Option<PeerId>,
     state: &'a State,
     demo: &'a DemoNetwork,
-    /// Most rows of a list name the same few peers.
+    /// The cached result of `matches_name` for each peer, since most rows of a list mention the same few peers.
     peer_matches: RefCell<HashMap<PeerId, bool>>,
 }
 
@@ -57,7 +58,8 @@ impl<'a> Filter<'a> {
     fn matches_address_of(&self, peer: &Peer) -> bool {
         peer.addresses.iter().chain(&peer.inbound_address).any(|address| {
             let short = format_short_address(address);
-            // The address of a demo node is not shown, and its number differs from the node's.
+            // Skip the short form of a demo node's `/memory/N` address. The list does not show it, and N is not the
+            // node's number.
             !short.contains("memory") && self.matches_text(&short)
                 || short.strip_prefix("127.0.0.1").is_some_and(|port| self.matches_text(&format!("localhost{port}")))
                 || self.pattern.contains('/') && self.matches_text(&address.to_string())

@@ -25,7 +25,7 @@ impl SortColumn for LookupColumn {
     }
 }
 
-/// Sorts rows that start with the peer farthest from the key.
+/// Sorts the rows of a lookup. The caller must pass them ordered by distance to the key, farthest peer first.
 ///
 /// Unless the order is by distance, peers that were never queried come last.
 pub(crate) fn sort<'a, T>(

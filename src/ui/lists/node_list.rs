@@ -23,7 +23,8 @@ use kadscope_engine::{
 
 /// The size of the largest network that is filtered and sorted for every frame. Larger ones use a cached order.
 const MAX_UNCACHED_NODES: usize = 10_000;
-/// How long a cached order stays valid, per node. This makes sorting take the same share of time at any size.
+/// How long a cached order stays valid, per node: 3 seconds for 100,000 nodes. Larger networks take longer to sort but
+/// are sorted less often, so sorting takes about the same share of time at any size.
 const ORDER_TTL_PER_NODE: Duration = Duration::from_micros(30);
 
 /// The inputs that determine a [`NodeOrder`].
@@ -73,8 +74,8 @@ pub(in crate::ui) struct NodeListState {
     pub(in crate::ui) view: NodesView,
     /// The sort order of the peers that a crawl found.
     pub(in crate::ui) crawl_sort: Sort<CrawlColumn>,
-    /// The key of the latest query. It is remembered because the user may switch to a node that does not know the
-    /// query.
+    /// The most recent target key. It is remembered so that the list keeps its order when the user switches to a node
+    /// that has not run a query.
     pub(in crate::ui) target: Option<SortTarget>,
     /// The cached order of a large network.
     pub(in crate::ui) cached_order: Option<CachedOrder>,
@@ -103,13 +104,13 @@ impl NodesView {
     }
 }
 
-/// The key that nodes are compared to, and the kind of record they may hold for it.
+/// The *target key*, from which the nodes' distances are measured, and the kind of record they may hold for it.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct SortTarget {
     pub key: Key,
     pub position: Position,
     pub kind: RecordKind,
-    /// The peer that the key stands for. A search for a peer is not about any record.
+    /// The peer being looked up, if the query is a `closest` for a peer ID. Such a lookup involves no record.
     pub peer: Option<PeerId>,
 }
 
@@ -150,11 +151,11 @@ impl NodeListState {
         self.sort.unwrap_or(Sort { column, is_reversed: false })
     }
 
-    /// Returns the key that nodes are compared to.
+    /// Returns the target key, from which the nodes' distances are measured.
     ///
-    /// It comes from the selected query, or else from the latest query that a command started, or else from the
-    /// previously selected node. `None` means that nodes are compared to this node, for example while a bootstrap query
-    /// is selected.
+    /// The key comes from the selected query, or else from the latest query that a command started. If there is
+    /// neither, as after switching nodes, the previous target is kept. `None` means that distances are measured from
+    /// this node, for example while a bootstrap query is selected.
     pub(in crate::ui) fn target(&self, selected: Option<QueryId>, queries: &Queries) -> Option<SortTarget> {
         let is_keyed_command = |query: &&Query| query.is_from_command() && query.kind != Kind::Bootstrap;
         let query = selected.and_then(|id| queries.get(id)).or_else(|| queries.iter().find(is_keyed_command));
@@ -162,7 +163,10 @@ impl NodeListState {
         (query.kind != Kind::Bootstrap).then(|| self.target_of(query, queries))
     }
 
-    /// A `closest` says nothing about the kind of record, so it keeps that of the last command about its key.
+    /// Returns the sort target for the key of `query`.
+    ///
+    /// A `closest` query implies no kind of record, so the kind comes from another query for the same key, or else from
+    /// the previous target. After `provide a` and `closest a`, the list still shows who holds provider records.
     fn target_of(&self, query: &Query, queries: &Queries) -> SortTarget {
         let is_closest = query.kind == Kind::Closest;
         let earlier = queries.iter().find(|other| other.key == query.key && other.kind != Kind::Closest);
@@ -185,7 +189,8 @@ impl Ui {
         is_shown.then_some(state.crawls.latest.as_deref())
     }
 
-    /// Returns the key that nodes are compared to, if any. While a script shows a key's tree, it is that key.
+    /// Returns the target key, if any. While a script's figure shows a key on the map, that key is the target, unless
+    /// the user has selected a query.
     pub fn sort_target(&self, state: &State) -> Option<SortTarget> {
         if self.selected_query().is_none()
             && let Some(record) = self.active_script().and_then(|script| script.figure_record(state))
@@ -233,14 +238,14 @@ impl Ui {
 pub struct NodeList<'a> {
     demo: &'a DemoNetwork,
     pub sort: Sort<NodeColumn>,
-    /// The key that nodes are compared to.
+    /// The target key, if any.
     pub target: Option<SortTarget>,
     /// The position from which distances are measured: the target key's, or this node's if there is no key.
     pub origin: Position,
     /// The indices of the nodes that hold the target key.
     pub holders: HashSet<NodeIndex>,
-    /// This is `None` if the list is unfiltered and the demo network can already iterate in the requested order. In
-    /// that case, only the rows that are read are visited.
+    /// The filtered and sorted rows, or `None` if the list is unfiltered and sorted by index or distance. The demo
+    /// network can iterate in those orders directly, so only the rows that are read are visited.
     order: Option<Arc<NodeOrder>>,
 }
 
@@ -294,7 +299,8 @@ impl<'a> NodeList<'a> {
         NodeOrder { params, node_by_row, row_by_node }
     }
 
-    /// Returns the nodes that the list or the map's legend describes with words that match the filter.
+    /// Returns the nodes whose label in the list or in the map's legend matches the filter. For example, `holds` finds
+    /// the holders of the target key, and `cut off` finds the nodes that a partition separates from this node.
     fn marked_as(&self, filter: &str, ui: &Ui, state: &State) -> HashSet<NodeIndex> {
         let demo = self.demo;
         let local_peer = &state.session.peer;
@@ -382,7 +388,8 @@ impl<'a> NodeList<'a> {
         }
     }
 
-    /// Counts through `0..self.len()`, beginning just beyond `start`.
+    /// Iterates over `0..self.len()` in either direction, from the index after `start`, or in full if `start` is
+    /// `None`.
     fn indices_from(&self, start: Option<usize>, is_ascending: bool) -> Box<dyn Iterator<Item = usize>> {
         if is_ascending {
             let first = start.map_or(0, |start| start + 1);

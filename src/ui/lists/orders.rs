@@ -12,7 +12,7 @@ use kadscope_engine::{
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default, VariantArray)]
 pub enum PeerColumn {
-    /// Connected peers first, and those that were only mentioned last.
+    /// The connection status. Connected peers come first, and peers that others have only mentioned come last.
     #[default]
     Status,
     Name,
@@ -70,7 +70,7 @@ impl SortColumn for ChangeColumn {
     }
 }
 
-/// The sort order of each of these lists.
+/// The sort order that the user has chosen for each list.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct ListOrders {
     pub peers: Sort<PeerColumn>,
@@ -80,7 +80,8 @@ pub struct ListOrders {
 }
 
 impl ListOrders {
-    /// Sorts peers that are in their default order. Those without a bucket or a ping time come last.
+    /// Sorts `peers`, which must be passed in their default order, by status. When sorting by bucket or ping time,
+    /// peers that have none come last in both directions.
     pub(super) fn sort_peers(self, peers: &mut [&Peer], demo: &DemoNetwork) {
         match self.peers.column {
             PeerColumn::Status => {}
@@ -96,7 +97,7 @@ impl ListOrders {
         }
     }
 
-    /// Sorts records that are ordered newest first.
+    /// Sorts `records`, which must be passed newest first.
     pub(super) fn sort_records<Id>(self, records: &mut [(Id, &RecordEntry)]) {
         match self.records.column {
             RecordColumn::Arrival => {}
@@ -107,7 +108,7 @@ impl ListOrders {
         self.records.reverse_if_needed(records);
     }
 
-    /// Sorts notices that are ordered newest first.
+    /// Sorts `notices`, which must be passed newest first.
     pub(in crate::ui) fn sort_notices(self, notices: &mut [&Notice]) {
         if self.notices.column == NoticeColumn::Tone {
             notices.sort_by_key(|notice| match notice.kind.tone() {
@@ -119,7 +120,7 @@ impl ListOrders {
         self.notices.reverse_if_needed(notices);
     }
 
-    /// Sorts routing table changes that are ordered newest first.
+    /// Sorts routing table changes, which must be passed newest first.
     pub fn sort_changes(self, changes: &mut [&(Timestamp, RoutingChange)], demo: &DemoNetwork) {
         match self.changes.column {
             ChangeColumn::Time => {}

@@ -1,4 +1,4 @@
-//! The requests in both directions as one list.
+//! Merges incoming and outgoing requests into one list.
 
 use std::cmp::Reverse;
 
@@ -40,7 +40,7 @@ impl<'a> ListedRequest<'a> {
         Self::latest(log, view, 1).first().copied()
     }
 
-    /// Returns up to `limit` requests for each direction of a view, newest first.
+    /// Returns the requests that `view` lists, newest first: at most `limit` incoming and `limit` outgoing ones.
     pub fn latest(log: &'a RequestLog, view: RequestsView, limit: usize) -> Vec<Self> {
         let mut requests = Vec::new();
         if matches!(view, RequestsView::All | RequestsView::Incoming) {

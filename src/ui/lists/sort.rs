@@ -6,7 +6,8 @@ use kadscope_engine::dht::Distance;
 
 /// A column that a list can be sorted by. Variants must be declared in the order of the columns on the screen.
 pub trait SortColumn: VariantArray + PartialEq + Copy {
-    /// Returns whether the displayed values ascend by default. Names and states ascend, while numbers descend.
+    /// Returns whether the column's displayed values ascend unless the user reverses the order. For example, names
+    /// ascend, while counts descend.
     fn ascends_by_default(self) -> bool;
 }
 
@@ -39,14 +40,14 @@ impl<C: SortColumn> Sort<C> {
         (self.column == column).then(|| column.ascends_by_default() != self.is_reversed)
     }
 
-    /// Reverses items that are in the column's default order, if this order is the opposite one.
+    /// Reverses `items` if the user has reversed the sort order. They must be passed in the column's default order.
     pub(super) fn reverse_if_needed<T>(self, items: &mut [T]) {
         if self.is_reversed {
             items.reverse();
         }
     }
 
-    /// Converts a row's rank in the column's default order to its rank in this order.
+    /// Inverts a row's rank if the user has reversed the sort order. Lower ranks come first.
     pub(super) fn apply_direction(self, rank: u128) -> u128 {
         if self.is_reversed { u128::MAX - rank } else { rank }
     }

@@ -16,7 +16,7 @@ enum Subject<'a> {
     RecordKey(&'a Key),
     /// The peer or key that a query looks for.
     DialRoutes(&'a Query),
-    /// The value that a query found, or its target if it found none.
+    /// The value that a query found.
     QueryResult(&'a Query),
 }
 
@@ -27,7 +27,9 @@ impl Ui {
         self.subject(selected, state, demo).is_some()
     }
 
-    /// Copies to the clipboard. If the previous key copied the ID of the same peer, this one copies its address.
+    /// Copies the selected row, or the subject of the top page, to the clipboard.
+    ///
+    /// `previous_peer` is the peer whose ID the previous key press copied. Copying that peer again copies its address.
     pub(in crate::ui) fn copy_selection(
         &mut self,
         previous_peer: Option<PeerId>,
@@ -78,7 +80,8 @@ impl Ui {
         }
     }
 
-    /// Returns the effect that copies a text. A terminal never confirms that, so the message does not claim success.
+    /// Returns the effect that copies `text`, and shows a status message. A terminal never confirms a copy, so the
+    /// message claims success only after a clipboard program has accepted the text (see `confirm_copy`).
     fn copy(&mut self, text: String, description: &str, hint: &str) -> Effect {
         self.status.message = Some(StatusMessage {
             text_when_copied: Some(format!("copied the {description}{hint}")),
@@ -128,7 +131,8 @@ fn row_subject(row: Row, state: &State) -> Option<Subject<'_>> {
     }
 }
 
-/// Prefers an address that kadscope can dial, and then one that also works on other machines.
+/// Picks the address to copy. Addresses that kadscope can dial are preferred, and among those, addresses that are
+/// reachable from other machines.
 fn best_address<'a>(addresses: impl Iterator<Item = &'a Multiaddr>) -> Option<&'a Multiaddr> {
     addresses.min_by_key(|address| (Way::from_address(address) != Way::Spoken, !is_reachable_from_outside(address)))
 }

@@ -73,11 +73,12 @@ impl Ui {
 
     /// Scrolls the list under the pointer down by `rows`, or up if negative.
     pub(in crate::ui) fn on_scroll(&mut self, target: ClickTarget, rows: i32, state: &State, demo: &DemoNetwork) {
-        // Enter advances a script only while the prompt has the focus, so its pictures never take that.
+        // Enter advances a script only while the prompt has the focus, so scrolling over the script's picture must
+        // leave the focus there.
         let is_picture = self.navigation.focus == Focus::Prompt && self.shown_script().is_some();
         let is_browsing_queries = self.navigation.pane == Pane::Queries && !self.navigation.focus.is_at_prompt();
         match target {
-            // Outside the rows of its list, the Queries pane has only maps and figures.
+            // The pointer is over the map or a figure rather than the list of queries, so there is nothing to scroll.
             ClickTarget::Pane(Pane::Queries) if !is_browsing_queries => return,
             ClickTarget::Pane(Pane::Buckets) | ClickTarget::Row(Pane::Buckets, ..) | ClickTarget::Lookup(..)
                 if is_picture =>
@@ -92,14 +93,14 @@ impl Ui {
             ClickTarget::Pane(pane) | ClickTarget::Row(pane, _, Some(_)) => self.navigation.focus_pane(pane),
             ClickTarget::Page | ClickTarget::PageRow(..) => self.navigation.focus = Focus::Pane,
             ClickTarget::Lookup(..) if !self.navigation.pages.is_empty() => self.navigation.focus = Focus::Pane,
-            // Only the query's page has all rows of a lookup.
+            // Scrolling down over a lookup opens the query's page, since only that page shows all of its rows.
             ClickTarget::Lookup(query, _) if rows > 0 => return self.open_page(Page::Query(query), state, demo),
             ClickTarget::Detail => return self.navigation.scroll.scroll_by(ScrollArea::Detail, rows),
-            // The Command pane is so low that a larger step would skip notices.
+            // Scroll one row at a time. The Command pane is so short that a larger step would skip notices.
             ClickTarget::Prompt | ClickTarget::CutNotice => {
                 return self.navigation.scroll.scroll_by(ScrollArea::Notices, -rows.signum());
             }
-            // A row without a line is part of a chart. Charts do not scroll, and neither do the other targets.
+            // A row target without a screen line is part of a chart. Neither charts nor these other targets scroll.
             ClickTarget::Row(_, _, None)
             | ClickTarget::Lookup(..)
             | ClickTarget::Overlay

@@ -71,8 +71,8 @@ impl Ui {
         }
     }
 
-    /// Opens the overlay that explains the focused element, or its glossary if the overlay `was_open`. Pages without a
-    /// glossary get the help.
+    /// Handles `?` by opening the overlay that explains the focused pane or page. If the overlay was already open, this
+    /// opens the glossary instead. On a page that has no glossary topic, it toggles the help.
     pub(in crate::ui) fn explain(&mut self, was_open: bool, state: &State, demo: &DemoNetwork) {
         let topic = match self.glossary_topic() {
             Some(Topic::Pane(Pane::Nodes)) if self.visible_crawl(state, demo).is_some() => Some(Topic::Crawl),
@@ -136,7 +136,8 @@ impl Ui {
         }
 
         let is_at_end = open.selected_row.is_some() && open.selected_row.as_ref() == rows.last();
-        // A record's rows come after its value, so scrolling must not skip to them.
+        // A record's page shows the value above its selectable rows. Scroll through the value instead of jumping to the
+        // first row.
         let is_reading_value = matches!(open.page, Page::Record(_)) && open.selected_row.is_none();
         match movement {
             Movement::By(delta)

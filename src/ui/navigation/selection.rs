@@ -38,8 +38,8 @@ impl Ui {
         self.pane_rows(self.anchor_for(self.navigation.pane), state, demo).current.map(|(row, ())| row)
     }
 
-    /// Selects a row of the focused list unless one is selected, so that Enter opens it. In the Queries pane, this is the
-    /// query that is already drawn.
+    /// Selects a row in the focused list if none is selected, so that Enter has something to open. This is the first
+    /// row, except in the Queries pane, where it is the query whose lookup is shown.
     pub(in crate::ui) fn ensure_selection(&mut self, state: &State, demo: &DemoNetwork) {
         if self.navigation.focus.is_at_prompt() {
             return;
@@ -65,7 +65,8 @@ impl Ui {
         self.navigation.preselected = matches!(pane, Pane::Queries | Pane::Requests).then_some(pane);
     }
 
-    /// Drops the selection that a pane got along with the focus, once the focus has moved on.
+    /// Clears the automatic selection that `ensure_selection` made in Queries or Requests, once that pane has lost the
+    /// focus.
     pub(in crate::ui) fn release_preselection(&mut self) {
         let navigation = &mut self.navigation;
         let has_left = |pane: &mut Pane| navigation.pane != *pane || navigation.focus.is_at_prompt();
@@ -86,7 +87,8 @@ impl Ui {
         }
     }
 
-    /// Moves the list of nodes back to its top, where the closest nodes are, when the map gets a new key.
+    /// Updates the target key of the Nodes pane. If the key has changed, the selection returns to the top of the list,
+    /// where the closest nodes are by default.
     pub(in crate::ui) fn follow_key(&mut self, state: &State, demo: &DemoNetwork) {
         let target = self.navigation.nodes.target(self.selected_query(), &state.queries);
         let previous = self.navigation.nodes.target.as_ref().map(|previous| previous.position);

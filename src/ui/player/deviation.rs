@@ -1,6 +1,7 @@
-//! Notices when the user's own commands change what the tour or a lesson shows.
+//! Detects *deviations*: changes by the user that may make the captions of the tour or a lesson untrue.
 //!
-//! A caption about a result is checked by its `expect`. One about the tree or a routing table has no result to check.
+//! A caption about a command's result is verified by the script's `expect` line. A caption about the map or a routing
+//! table has no such check, so this module watches the user's commands instead.
 
 use crate::script::Cue;
 use kadscope_engine::{
@@ -11,7 +12,7 @@ use kadscope_engine::{
     state::State,
 };
 
-/// A change that a script does not expect. Its text follows "you".
+/// A change that a script does not expect. Its `Display` text completes a sentence such as "You stopped nodes".
 #[derive(Clone, Copy, PartialEq, Eq, Debug, strum::Display)]
 pub enum Deviation {
     #[strum(to_string = "started nodes")]
@@ -28,7 +29,7 @@ pub enum Deviation {
     ChangedRecord,
     #[strum(to_string = "have already stored the tour's key")]
     StoredKey,
-    /// Any contact with a peer can fill a bucket or reorder it.
+    /// The user ran `dial`, `add`, `forget` or a query. Any contact with a peer can fill a bucket or reorder it.
     #[strum(to_string = "changed a routing table")]
     ChangedTable,
     #[strum(to_string = "got an unexpected result")]
@@ -36,7 +37,7 @@ pub enum Deviation {
 }
 
 impl Deviation {
-    /// Classifies a command that the user has run after the cues that were `played`.
+    /// Returns the deviation that the user's `command` would cause, if any. `played` contains the cues that have run.
     pub(in crate::ui) fn from_command(command: &Command, played: &[Cue]) -> Option<Self> {
         let Command::Demo(command) = command else { return Self::from_node_command(command, played) };
 
@@ -74,7 +75,10 @@ impl Deviation {
         (edits_table || command.starts_query()).then_some(Self::ChangedTable)
     }
 
-    /// Routing tables change with every query, which matters only to a script that shows how they are built.
+    /// Returns whether this deviation matters to a script that consists of `cues`.
+    ///
+    /// Any query can change a routing table, so `ChangedTable` matters only to a script that runs `bootstrap` to show
+    /// how a table is built. All other deviations always matter.
     pub(super) fn affects(self, cues: &[Cue]) -> bool {
         let mut commands = cues.iter().filter_map(Cue::command);
         self != Self::ChangedTable || commands.any(|command| command == Command::Node(NodeCommand::Bootstrap))
@@ -97,14 +101,14 @@ fn written_key(command: &Command) -> Option<&Key> {
 /// How the user has changed this network, whether or not a script was playing at the time.
 #[derive(Clone, Debug, Default)]
 pub(in crate::ui) struct Deviations {
-    /// In the order in which they first happened.
+    /// The deviations so far, without duplicates, in the order in which they first happened.
     made: Vec<Deviation>,
     pending: Vec<Pending>,
-    /// The commands of the tour or a lesson that are on their way to the network.
+    /// The commands that the tour or a lesson has issued, but that the app has not yet reported as submitted.
     scripted: Vec<Command>,
 }
 
-/// A command that the demo network may still refuse.
+/// A deviation that does not count yet, because the demo network may still refuse its command.
 #[derive(Clone, Copy, Debug)]
 struct Pending {
     deviation: Deviation,
@@ -121,12 +125,13 @@ impl Deviations {
         !self.pending.is_empty()
     }
 
-    /// Announces a command that does not come from the user.
+    /// Registers a command that the tour or a lesson is about to run, so that it is not mistaken for a deviation.
     pub(in crate::ui) fn expect(&mut self, command: Command) {
         self.scripted.push(command);
     }
 
-    /// Takes note of a command that has reached the network, and of what it changes if it succeeds.
+    /// Records the `deviation` that a submitted command causes, unless the script itself issued the command. A demo
+    /// command, such as `kill`, stays pending until its outcome is known.
     pub(in crate::ui) fn on_submitted(
         &mut self,
         command: &Command,
@@ -142,7 +147,8 @@ impl Deviations {
         if matches!(command, Command::Demo(_)) {
             self.pending.push(Pending { deviation, command_id, node: state.session.peer });
         } else {
-            // Even a query that fails has contacted peers, and a `put` has changed this node's copy.
+            // Other commands count immediately. Even a failed query has contacted peers, and a failed `put` has changed
+            // this node's copy.
             self.add(deviation);
         }
     }
@@ -152,7 +158,8 @@ impl Deviations {
             match CommandOutcome::find(state, pending.command_id) {
                 Some(outcome) if outcome.code != OutcomeCode::Ok => {}
                 None if pending.node == state.session.peer => self.pending.push(pending),
-                // After a `be`, the outcome is out of sight.
+                // The command succeeded, or is assumed to have: after the user switches nodes with `be`, `state` no
+                // longer contains the outcome.
                 Some(_) | None => self.add(pending.deviation),
             }
         }

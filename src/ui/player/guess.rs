@@ -1,4 +1,6 @@
-//! A guess on the query's page: the user marks peers with Enter, and the last mark triggers the step.
+//! Lets the user guess which peers a paused lookup will contact next.
+//!
+//! The user marks peers on the query's page with Enter. The last mark completes the guess and runs the step.
 
 use crate::{
     script::guess::{Guess, GuessError},
@@ -27,9 +29,9 @@ impl Ui {
         ui
     }
 
-    /// Returns whether the view must hide the peers of the next step so that the user can guess them.
+    /// Returns whether the view must hide which peers the next step will contact, so that the user can guess them.
     ///
-    /// They stay hidden after a guess, since another may follow, until the user makes a step without guessing.
+    /// One guess may be followed by another, so the peers stay hidden until the user steps without guessing.
     pub fn hides_next_step(&self) -> bool {
         self.stepping.guess.is_some() || self.script.as_ref().is_some_and(Script::wants_guess)
     }
@@ -52,7 +54,8 @@ impl Ui {
         self.is_guessing() && self.guess().is_some_and(Guess::is_incomplete)
     }
 
-    /// Closes the page of a guess. An incomplete guess still triggers the step, unless a script will do that itself.
+    /// Closes the page of a guess. If the guess is incomplete, its step has not run yet, so this runs it. For a
+    /// script's guess, that is left to `finish_script_guess`.
     pub(in crate::ui) fn leave_guess(&mut self, state: &State) -> Option<Effect> {
         let is_incomplete = self.guess().is_some_and(Guess::is_incomplete);
         self.navigation.close_page();

@@ -24,7 +24,7 @@ use kadscope_engine::{
 /// The tour's default key and its alternative. Their positions differ in the first bit, so one of them is far from any
 /// given node, and its lookup needs more than one hop.
 const TOUR_KEYS: [&str; 2] = ["greeting", "message"];
-/// How many of the nodes that hold the value the tour stops.
+/// The number of nodes that the tour stops among those that hold its value.
 const TOUR_STOPPED_NODES: usize = 2;
 const TOUR_OFFER: &str = "# The tour needs a network of its own. Press Enter to replace this one, or Esc to stay here.";
 /// The caption shown while a query continues after the last guess.
@@ -35,7 +35,8 @@ const REPEAT_FEEDBACK: &str = "Your command interrupted the lookup, so it starts
 const PRESSES_PER_STEPPED_QUERY: usize = 9;
 /// How long Enter is ignored after a query ends, since the user may have meant it for another step.
 const QUERY_COOLDOWN: Duration = Duration::from_millis(400);
-/// How long Enter is ignored before it can start the next lesson, or start over. Both shut down the current network.
+/// How long Enter is ignored before it can start the next lesson or start over. Both shut down the current network, so
+/// a stray key press must not trigger them.
 const NEXT_LESSON_COOLDOWN: Duration = Duration::from_secs(2);
 /// How long to wait for a command to reach the node before assuming that it never will.
 const QUERY_START_TIMEOUT: Duration = Duration::from_secs(2);
@@ -76,7 +77,7 @@ pub(super) enum ScriptOrigin {
     Tour,
 }
 
-/// Who has the screen: the script or the user.
+/// Whether the script is playing normally, has been interrupted by the user, or has stopped.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 enum Phase {
     #[default]
@@ -111,7 +112,7 @@ pub struct Script {
     has_run_command: bool,
     /// Feedback on the user's last guess or quiz answer.
     feedback: String,
-    /// The quiz that the next query answers.
+    /// The user's answer to a quiz about the next query, kept until that query ends and the answer can be checked.
     prediction: Option<Prediction>,
     /// The query that the script is running.
     active_query: Option<ScriptQuery>,
@@ -119,15 +120,16 @@ pub struct Script {
     last_query: Option<QueryId>,
     /// Whether the script has paused the queries and must resume them.
     has_paused: bool,
-    /// Whether the user has paused, stepped or resumed the queries, and so expects to see the results of that.
+    /// Whether the user has paused, stepped or resumed the queries. Notices about stepping are hidden otherwise.
     is_user_stepping: bool,
-    /// What is shown instead of the current cue, until the script advances.
+    /// A cue that is shown instead of the current one until the script advances. It is either a copy of that cue with
+    /// its variables filled in, or the offer to start over.
     substitute_cue: Option<Cue>,
-    /// The first change by the user that the captions do not expect.
+    /// The first change by the user that may make the remaining captions untrue.
     deviation: Option<Deviation>,
     /// The name of the lesson.
     name: Option<&'static str>,
-    /// When the current cooldown ends. No command is suggested before then.
+    /// The end of the current *cooldown*, a short period in which Enter is ignored and no command is suggested.
     cooldown_until: Option<Timestamp>,
     /// When the current `wait` ends.
     wait_deadline: Option<Timestamp>,
@@ -138,7 +140,7 @@ pub struct Script {
 /// The user's answer to a quiz about the next query.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 struct Prediction {
-    /// This is `None` if the user skipped the question.
+    /// The number that the user predicted, or `None` if they skipped the question.
     given: Option<usize>,
 }
 
@@ -203,12 +205,15 @@ impl Script {
         Key::new(default_key).position().common_prefix(position) == 0
     }
 
-    /// Returns whether the tour's captions hold in a network: a copy must survive, and a node must not know all others.
+    /// Returns whether the tour's captions are true in this session's network. A copy of the value must survive when
+    /// the tour stops nodes, the network must be too large for a node to know all others, and disjoint paths must be
+    /// off.
     pub fn suits_tour(session: &SessionInfo) -> bool {
         session.k > TOUR_STOPPED_NODES && session.nodes > 2 * session.k && !session.disjoint_paths
     }
 
-    /// Creates a single caption that offers the tour in its own network.
+    /// Creates a script with a single caption, which offers to replace the current network with one that suits the
+    /// tour.
     pub(super) fn tour_offer(now: Timestamp) -> Self {
         Self {
             origin: ScriptOrigin::Tour,
@@ -342,8 +347,8 @@ impl Script {
         if self.has_paused { self.query(state) } else { None }
     }
 
-    /// Returns the figure of the current caption. Unlike the spotlight, it outlasts the user's commands, until one of
-    /// them starts a query.
+    /// Returns the figure that the current caption requests. Unlike the dimming of panes, the figure remains when the
+    /// user types a command, unless that command starts a query or the script's own query is in progress.
     pub(super) fn figure(&self, state: &State) -> Option<Spotlight> {
         let spotlight = match self.detour() {
             Some(detour) if detour.has_query || self.active_query.is_some() => None,
@@ -353,7 +358,7 @@ impl Script {
         spotlight.filter(|spotlight| spotlight.is_figure())
     }
 
-    /// Returns the record whose tree the current caption shows.
+    /// Returns the record whose key the current figure shows on the map, if any.
     pub fn figure_record(&self, state: &State) -> Option<RecordTarget> {
         let (played, upcoming) = self.cues.split_at(self.cue_index);
         let last_key = || played.iter().rev().find_map(Cue::key_target);
@@ -378,7 +383,8 @@ impl Script {
             return self.current_cue()?.spotlight_before_query().or(default);
         }
 
-        // The tour steps its first lookup on the tree, and shows the second as a list.
+        // The tour shows the lookup that it steps through on the map. A lookup that runs without pausing gets the usual
+        // diagram.
         if self.is_tour() {
             return if self.has_paused { Some(Spotlight::Copies) } else { default };
         }
@@ -390,8 +396,8 @@ impl Script {
         self.origin != ScriptOrigin::File
     }
 
-    /// Handles a command that the user typed. This stops dimming panes so that its result is readable, and suspends the
-    /// tour or a lesson.
+    /// Handles a command that the user typed. Panes are no longer dimmed, so that the result is readable. Most commands
+    /// also suspend the tour or a lesson.
     pub(in crate::ui) fn on_user_command(&mut self, command: &Command, state: &State, demo: &DemoNetwork) {
         if self.phase == Phase::Closed {
             return;
@@ -420,7 +426,8 @@ impl Script {
         }
 
         self.phase = Phase::Suspended(detour);
-        // The caption's numbers are about the script's query, not about the one that may start now.
+        // Fill in the caption's variables now, so that its numbers keep describing the script's query rather than a
+        // query that the user starts.
         if self.active_query.is_none() && !demo.is_starting() && !self.is_offered_tour() {
             let record = self.last_record_target();
             let fill = |text: &str| expand_variables(text, state, demo, record.as_ref());
@@ -448,11 +455,12 @@ impl Script {
         &self.cues[..self.cue_index + usize::from(self.active_query.is_some())]
     }
 
-    /// Returns how a command of the user's would contradict the captions.
+    /// Returns the deviation that the user's `command` would cause at this point in the script, if any.
     pub(super) fn classify(&self, command: &Command) -> Option<Deviation> {
         let deviation = Deviation::from_command(command, self.played_cues())?;
 
-        // Storing the script's own value again is harmless, unless a lesson has begun to show how it gets lost.
+        // Repeating one of the script's own writes is harmless. The exception is a lesson that has since run a demo
+        // command, such as `kill`, to show how the record gets lost.
         let commands = self.played_cues().iter().rev().filter_map(Cue::command);
         let is_tour = self.origin == ScriptOrigin::Tour;
         let mut repeatable = commands.take_while(|played| is_tour || !matches!(played, Command::Demo(_)));
@@ -466,7 +474,7 @@ impl Script {
         self.origin == ScriptOrigin::Lesson && commands.any(|command| !command.controls_stepping())
     }
 
-    /// Returns what the user has done that the captions do not expect.
+    /// Returns the first change by the user that may make the remaining captions untrue.
     pub fn deviation(&self) -> Option<Deviation> {
         self.deviation
     }
@@ -489,7 +497,7 @@ impl Script {
     /// Replaces the rest of the script with the offer to start over, if the user has deviated from it.
     fn derail(&mut self, now: Timestamp) {
         let Some(deviation) = self.deviation else { return };
-        // The fresh network has the same options, which may be the cause.
+        // An unexpected result may be due to the command-line options, which a fresh network would inherit.
         let may_recur = deviation == Deviation::FailedExpectation;
         let advice = if may_recur { " If it happens again, start kadscope with fewer options." } else { "" };
         let caption = format!(
@@ -523,7 +531,9 @@ impl Script {
         suggested == line || self.is_built_in() && self.current_cue().and_then(Cue::command).as_ref() == Some(command)
     }
 
-    /// Returns to the captions, and tells to which node the user must switch back for them.
+    /// Resumes the script after the user's own commands, or offers to start over if they caused a deviation.
+    ///
+    /// Returns the node to switch back to, if the script continues and the user has switched to another node.
     pub(super) fn resume(&mut self, now: Timestamp) -> Option<PeerId> {
         let left_node = self.detour().and_then(|detour| detour.left_node);
         self.phase = Phase::Playing;
@@ -541,7 +551,8 @@ impl Script {
         self.phase = Phase::Closed;
     }
 
-    /// Handles Enter at a quiz, and returns whether this press has confirmed an earlier one.
+    /// Records that the user pressed Enter without answering the quiz. Returns `true` on the second press, which
+    /// reveals the answer.
     pub(super) fn confirm_reveal(&mut self) -> bool {
         mem::replace(&mut self.phase, Phase::ConfirmingReveal) == Phase::ConfirmingReveal
     }
@@ -586,8 +597,8 @@ impl Script {
         self.origin == ScriptOrigin::Tour && self.current_cue().is_some_and(|cue| cue.kind != CueKind::End)
     }
 
-    /// Returns whether the script handles Enter. It still does after the last lesson, so that a stray press opens
-    /// nothing.
+    /// Returns whether Enter goes to the script. The tour and the lessons keep handling it at their final caption, even
+    /// if no lesson follows, so that a stray press opens nothing.
     pub fn handles_enter(&self) -> bool {
         self.current_cue().is_some_and(|cue| cue.kind != CueKind::End || self.origin != ScriptOrigin::File)
     }
@@ -638,7 +649,8 @@ impl Script {
         self.active_query.as_ref().is_some_and(|active_query| active_query.is_guessing)
     }
 
-    /// Resumes at a quiz that the user has left only to look something up.
+    /// Resumes a script that was suspended at a quiz, so that a typed number counts as the answer. The script stays
+    /// suspended if the user has switched nodes or caused a deviation.
     pub(in crate::ui) fn resume_quiz(&mut self) {
         let is_at_quiz = self.current_cue().is_some_and(|cue| matches!(cue.kind, CueKind::Quiz(..)));
         if is_at_quiz
@@ -722,7 +734,7 @@ impl Script {
         self.cue_index = self.cue_index.min(self.cues.len() - 1);
     }
 
-    /// Returns whether a quiz is waiting for a query to answer it.
+    /// Returns whether the user has answered or skipped a quiz whose solution depends on the next query.
     pub fn has_prediction(&self) -> bool {
         self.prediction.is_some()
     }
@@ -752,7 +764,8 @@ impl Script {
         self.has_paused = true;
     }
 
-    /// Returns whether the caller must resume the queries.
+    /// Ends the script's responsibility for the pause. Returns `true` if the script had paused the queries, in which
+    /// case the caller must resume them.
     pub(super) fn release_pause(&mut self) -> bool {
         mem::take(&mut self.has_paused)
     }
@@ -812,13 +825,17 @@ impl Script {
         self.active_query.as_ref()?.query(state)
     }
 
-    /// Returns `false` while the query runs freely or the previous step is still in progress.
+    /// Records a request for the next step, and returns whether the caller should run that step. Returns `false` if the
+    /// queries are not paused, or if the previous step is still in progress.
     pub(super) fn request_step(&mut self, state: &State) -> bool {
         let Some((query, step)) = self.active_query.as_mut().zip(state.paused) else { return false };
         query.last_step_request.replace(step) != Some(step)
     }
 
-    /// Makes way for a command of the user's. Returns whether the queries must be resumed, so that it is not blocked.
+    /// Prepares for a command from the user, and returns whether the caller must first resume the queries so that the
+    /// script's pause does not block it.
+    ///
+    /// If the command interrupts a query that the script is stepping through, that query is suggested again later.
     pub(super) fn yield_to(&mut self, command: &Command) -> bool {
         self.is_user_stepping |= command.controls_stepping();
         let is_resume = *command == Command::Node(NodeCommand::Resume);
@@ -834,7 +851,8 @@ impl Script {
         self.release_pause() && !is_resume
     }
 
-    /// Skips the parts of the query that need no input from the user.
+    /// Advances the script's query past the parts that need no input from the user. Returns the `step` or `resume`
+    /// command to run for that purpose, if any.
     pub(super) fn drive_query(&mut self, state: &State, demo: &DemoNetwork, now: Timestamp) -> Option<NodeCommand> {
         let wants_guess = self.wants_guess();
         let active_query = self.active_query.as_mut()?;
@@ -851,7 +869,8 @@ impl Script {
             active_query.is_guessing_done = true;
         }
 
-        // After its own ID, a bootstrap looks up a key for each bucket. Stepping through those would teach nothing new.
+        // A bootstrap first looks up the node's own ID, and then a key for each bucket. Let those later lookups run
+        // without pausing, since stepping through them would teach nothing new.
         if query.kind == Kind::Bootstrap && query.lookups.len() > 1 && self.release_pause() {
             return Some(NodeCommand::Resume);
         }
@@ -863,7 +882,7 @@ impl Script {
 
     pub(super) fn is_guess_due(&self, state: &State, now: Timestamp) -> bool {
         let Some(active_query) = &self.active_query else { return false };
-        // The step that the previous guess has triggered may not have begun yet.
+        // Wait until the lookup has advanced, since the step that the previous guess triggered may not have begun yet.
         let has_moved_on = active_query.last_step(state) > active_query.guessed_after_step;
         self.wants_guess() && !self.is_guessing() && has_moved_on && Guess::new(state, self.query(state), now).is_ok()
     }
@@ -880,10 +899,14 @@ impl Script {
         active_query.guessed_after_step = None;
     }
 
-    /// Moves on to the next guess. `guess` is `None` if a command of the user's has discarded it.
+    /// Ends the current guess, shows its result as feedback, and moves on to the next guess.
+    ///
+    /// `guess` is `None` if a command from the user has discarded it. `opens_next` is whether the page of the next
+    /// guess opens automatically.
     pub(super) fn close_guess(&mut self, guess: Option<&Guess>, opens_next: bool, demo: &DemoNetwork) {
         self.advance_to_next_guess();
-        // The page of a complete guess has shown its score, which must not stand above the next one.
+        // Omit the result of a complete guess if another guess opens right away. The user has already seen the score,
+        // and it would seem to refer to the new guess.
         let unseen = guess.filter(|guess| guess.is_incomplete() || !(opens_next && self.wants_guess()));
         self.feedback =
             unseen.map(|guess| format!("{}.", guess.summary(|peer| demo.shown_name(peer)))).unwrap_or_default();
@@ -907,7 +930,8 @@ impl Script {
         true
     }
 
-    /// Returns what the result of a cue must be for the next caption to hold. A user's lecture goes on regardless.
+    /// Returns the `expect` conditions that a cue's result must meet for the next caption to be true. Returns none for
+    /// a user's own script, which continues whatever the result.
     pub(super) fn expectations(&self, cue_index: usize) -> &[Expectation] {
         if self.is_built_in() { &self.cues[cue_index].expectations } else { &[] }
     }
@@ -922,7 +946,8 @@ impl Script {
             expectations.iter().any(|expected| expect::check(expected, Some(outcome.code), text).is_err())
         };
 
-        // After a `be`, the result is out of sight. For that command itself, this means success.
+        // After a switch to another node, `state` lacks the outcome, so a command with expectations must be repeated.
+        // The exception is `be` itself, for which a missing outcome means that the switch succeeded.
         let is_switch = matches!(ended.command, Some(Command::Demo(DemoCommand::Be { .. })));
         if ended.should_repeat || outcome.is_none() && !expectations.is_empty() && !is_switch {
             self.cue_index = ended.cue_index;

@@ -1,4 +1,7 @@
 //! Pauses, steps and resumes the queries in response to keys.
+//!
+//! `Alt-P` toggles the pause, but terminals send the same bytes for `Esc` followed quickly by `p`, as when the user
+//! closes a page and types `put`. If the next letters complete such a command, the toggle is undone.
 
 use std::{ops::ControlFlow, time::Duration};
 
@@ -16,7 +19,7 @@ use kadscope_engine::{
     state::{DemoNetwork, State},
 };
 
-/// How soon after `Alt-P` a command must continue for the key to count as `Esc` and `p`.
+/// How soon the next letter must follow `Alt-P` for that key to be reinterpreted as `Esc` and `p`.
 const ESCAPE_TIMEOUT: Duration = Duration::from_millis(500);
 
 /// The state needed to undo an `Alt-P`. Terminals send the same bytes for `Esc` followed quickly by `p`.
@@ -38,7 +41,7 @@ pub(in crate::ui) struct Stepping {
     /// Whether the queries must be resumed before the effect of the current action.
     pub(in crate::ui) resume_before_effect: bool,
     pub(in crate::ui) ambiguous_alt_p: Option<AmbiguousAltP>,
-    /// When `Alt-P` resumes the queries, unless it turns out to be `Esc` and `p`.
+    /// When a deferred resume takes effect. It is canceled if the `Alt-P` turns out to have been `Esc` and `p`.
     pub(in crate::ui) resumes_at: Option<Timestamp>,
 }
 
@@ -70,7 +73,8 @@ impl Ui {
         Some(node_command_effect(command))
     }
 
-    /// Handles an action if it may show that `Alt-P` was really `Esc` and `p`.
+    /// Handles a letter or Tab that follows `Alt-P`, since either may reveal that the key was really `Esc` and `p`.
+    /// Returns `Continue` if the caller must handle the action as usual.
     pub(in crate::ui) fn on_action_after_alt_p(
         &mut self,
         action: &Action,
@@ -81,7 +85,7 @@ impl Ui {
             (Some(alt_p), &Action::Edit(InputRequest::InsertChar(letter))) if letter.is_alphabetic() => {
                 ControlFlow::Break(self.on_letter_after_alt_p(letter, alt_p))
             }
-            // The letters so far begin a command only with the `p`.
+            // Restore the missing `p` before completing, so that `Alt-P`, `i` and Tab produce `ping`.
             (Some(alt_p), Action::Complete) if !self.prompt.line().is_empty() => {
                 let effect = self.undo_alt_p(alt_p);
                 self.complete(state, demo);

@@ -234,7 +234,7 @@ impl Ui {
         None
     }
 
-    /// Opens the pane or page of a listing. One that has neither is shown as plain text.
+    /// Opens the pane or page for a listing. A listing without its own pane or page is shown on a page of plain text.
     fn show_listing(&mut self, listing: Listing, state: &State, demo: &DemoNetwork) -> Option<Effect> {
         match listing {
             Listing::Mdns => self.open_page(Page::Mdns, state, demo),
@@ -263,7 +263,7 @@ impl Ui {
 
     /// Shows the view in which the result of a node or demo command will appear, and returns the effect that runs it.
     fn dispatch(&mut self, line: String, command: Command, state: &State, demo: &DemoNetwork) -> Effect {
-        // The command may change what the next step does.
+        // Discard any guess, because the command may change what the next step does.
         self.stepping.guess = None;
         self.navigation.unfreeze();
 
@@ -277,7 +277,8 @@ impl Ui {
                 self.open_page(Page::Copies { key: key.clone(), kind: *kind }, state, demo);
             }
             Command::Node(NodeCommand::Crawl(_)) => {
-                // The map of a demo network has all nodes, whatever the crawl finds.
+                // In a demo network, show the list of crawled peers, since the map shows all nodes whatever the crawl
+                // finds.
                 self.navigation.nodes.view = if demo.exists() { NodesView::Crawl } else { NodesView::Map };
                 self.navigation.focus_pane(Pane::Nodes);
             }
@@ -299,7 +300,7 @@ impl Ui {
     fn seek_command(&mut self, target: JumpTarget) -> Result<PlayerCommand, &'static str> {
         let command = match target {
             JumpTarget::At(time) => PlayerCommand::SeekTime(time),
-            // In a viewer, the end is the present.
+            // When attached to a running node, the end of the timeline is the present.
             JumpTarget::Percent(100) | JumpTarget::Now => PlayerCommand::End,
             JumpTarget::Percent(percent) => PlayerCommand::SeekPercent(percent),
             JumpTarget::Back(duration) => {
@@ -328,7 +329,7 @@ impl Ui {
         Ok(command)
     }
 
-    /// Returns why this session cannot run the commands with these needs, if it cannot.
+    /// Returns why this session cannot run a command that requires `needs`, or `None` if it can.
     pub fn refusal(&self, needs: Needs, state: &State, demo: &DemoNetwork) -> Option<String> {
         let reason = match needs {
             Needs::Script => "this command works only in scripts; see `kadscope run`",
@@ -376,7 +377,7 @@ impl Ui {
 
         let previous_focus = self.navigation.focus;
         self.open_page(Page::RoutingTable(peer), state, demo);
-        // The page must not take Enter away from a script.
+        // Keep the focus where it was, so that Enter still continues the script.
         if self.script.as_ref().is_some_and(Script::handles_enter) {
             self.navigation.focus = previous_focus;
         }

@@ -52,7 +52,8 @@ fn first_action_of_node_switches_to_it() {
     assert!(ui.selected_row(Pane::Nodes).is_some(), "focusing the list selects a row");
     perform_in_demo(&mut ui, &demo, [Action::SelectFirst]);
 
-    // Returns the page that Enter opens after the actions, and the command that its first action runs.
+    // Performs `actions` and presses Enter. Returns the page that opens, and the command that the page's first row
+    // runs.
     let open = |ui: &mut Ui, actions: &[Action]| {
         assert_eq!(perform_in_demo(ui, &demo, actions.iter().cloned().chain([Action::Open])), None);
         let page = ui.top_page().cloned();

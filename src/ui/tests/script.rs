@@ -1,4 +1,4 @@
-//! Scripts on the screen: what they offer and run, when, and what ends them.
+//! Playing scripts in the UI: which commands they suggest and run, and how they end.
 
 use super::*;
 use crate::{
@@ -397,7 +397,7 @@ fn prediction_is_judged_after_the_next_query() {
 #[test]
 fn script_hides_its_own_pauses_but_not_those_of_the_user() {
     let mut harness = Harness::new();
-    // The last step of a script fails if its query has just ended without it.
+    // A script's last `step` command fails if the query has just finished on its own.
     for (id, line, answer) in
         [(1, "step", CommandReply::failed("no query")), (2, "resume", CommandReply::ok("resumed"))]
     {
