@@ -105,7 +105,8 @@ fn title(scene: &Scene, page: &Page) -> Vec<Part> {
     vec![part(0, title, theme.strong)]
 }
 
-/// Returns the filter of a page, and its sort order unless the page itself shows that.
+/// Returns the parts of a page's title that show the active filter and, for the routing table changes, the sort order.
+/// Other pages show their sort order in their contents.
 fn list_settings(scene: &Scene, page: &Page) -> Vec<Part> {
     let Scene { ui, theme, .. } = *scene;
     let mut parts = Vec::new();
@@ -134,7 +135,7 @@ fn title_with_key(scene: &Scene, key: &str, title: &str) -> Vec<Part> {
     vec![first]
 }
 
-/// Writes lines with their own alignment. Only those that are too long are wrapped.
+/// Writes preformatted text, preserving its spacing. Only lines that are wider than the page are wrapped.
 fn write_preformatted(writer: &mut PageWriter, text: &str) {
     for line in text.lines() {
         if text::width(line) <= writer.width {
@@ -151,7 +152,8 @@ fn draw_scrolled(canvas: &mut Canvas, frame: Rect, inside: Rect, scene: &Scene, 
     let area = padded(inside);
     let selected =
         rows.iter().find(|(row, _)| Some(*row) == scene.ui.selected_page_row()).map(|(_, lines)| lines.clone());
-    // What precedes the first row must stay reachable while that row is selected.
+    // The page scrolls to the selected row, and the user can only scroll down from there. So do not scroll to the first
+    // selectable row if it starts on the first screen, or the text above that row would be out of reach.
     let is_first_row = |lines: &Range<usize>| rows.first().is_some_and(|(_, first)| first == lines);
     let selected = selected.filter(|lines| !is_first_row(lines) || lines.start >= area.height.into());
     let scrolled = Scrolled::new(scene, lines.len(), selected, area.height);

@@ -41,19 +41,24 @@ pub(super) fn is_list_browsed(scene: &Scene) -> bool {
     let ui = scene.ui;
     let has_focus = frame::has_focus(scene, Pane::Peers) || frame::has_focus(scene, Pane::Buckets);
     let is_filtered = ui.focus() == Focus::Filter || !ui.filter().is_empty();
-    // A replay starts with the focus on the peers, so there the focus alone says nothing.
+    // A replay starts with the focus on the Peers pane, so in a replay the focus alone does not show that the user is
+    // browsing.
     let is_in_use = ui.selected_row(ui.pane()).is_some() || is_filtered || ui.explained_topic().is_some();
     has_focus && (is_in_use || !ui.is_replay())
 }
 
-/// Divides the body of a window that is tall enough to stack the lists. `needs_address` says that the header has no
-/// room for this node's address.
+/// Divides the body among the panes and the previews, with the Peers pane above the routing table.
+///
+/// `needs_address` is true if the header has no room for this node's address, so that the Peers pane should show it.
 pub(super) fn arrange(body: Rect, window: Rect, scene: &Scene, needs_address: bool) -> PaneAreas {
     let table_height = buckets::preferred_height(scene, PaneAreas::left_width(body));
     previews::make_room(PaneAreas::new(body, peers::preferred_rows(scene), table_height), scene, window, needs_address)
 }
 
-/// Draws only the panes that a caption is about. If two do not fit, a running query wins.
+/// Draws only the panes that a caption is about.
+///
+/// If the caption is about two panes and only one fits, this draws the Queries pane while the script has a query in
+/// progress, and the other pane otherwise.
 pub(super) fn draw_spotlight(canvas: &mut Canvas, area: Rect, scene: &Scene) {
     let list = match scene.spotlight {
         Some(Spotlight::Peers | Spotlight::PeersAndQueries) => Pane::Peers,
@@ -72,7 +77,8 @@ pub(super) fn draw_spotlight(canvas: &mut Canvas, area: Rect, scene: &Scene) {
     }
 }
 
-/// Draws the peers, the routing table and the queries. A script dims those that it is not about.
+/// Draws the Peers pane, the routing table, the Queries pane and the previews. While a script plays, the panes that its
+/// caption is not about are dimmed.
 pub(super) fn draw_all(canvas: &mut Canvas, areas: &PaneAreas, scene: &Scene) {
     previews::draw(canvas, areas, scene);
     // The first caption of the tour is about the whole screen.

@@ -105,7 +105,8 @@ fn write_histogram(page: &mut PageWriter, title: &str, entries: &[(String, usize
     }
 }
 
-/// Writes how many peers share how many leading bits with this node, and how many would by chance.
+/// Writes a chart with one row per prefix length: how many peers share that many leading bits with this node, and how
+/// many would be expected to if IDs were uniformly random.
 fn write_density(page: &mut PageWriter, scene: &Scene, census: &Census) {
     if census.density.is_empty() {
         return;

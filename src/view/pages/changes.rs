@@ -62,7 +62,8 @@ pub(crate) fn write(page: &mut PageWriter, scene: &Scene, filter: ChangeFilter) 
     }
 }
 
-/// Describes the part of the last `period` for which the changes are known.
+/// Formats `period` for the page's title, as in `last 5m`. If the history of changes does not go back that far, this
+/// returns `since` and the time at which the history starts.
 pub(crate) fn format_period(scene: &Scene, period: Duration) -> String {
     let start = scene.state.history_start().changes;
     if scene.now.since(start) >= period {

@@ -1,4 +1,6 @@
-//! The page of a key's copies: one line for each of the closest peers, with the results of all rounds.
+//! The page of a key's copies: one line for each of the closest peers, with what that peer held in each round.
+//!
+//! A *round* is one check of the closest peers by the `copies` command, which `--every` repeats.
 
 use ratatui::text::{Line, Span};
 
@@ -32,7 +34,8 @@ use kadscope_engine::{
 const MAX_DRAWN_ROUNDS: usize = 30;
 /// The combined width of the columns for rank, name, result and remaining TTL.
 const FIXED_COLUMNS_WIDTH: usize = 46;
-/// A peer that was first seen before this time may have been in the network long before the session started.
+/// The end of the session's first minute. Only peers discovered later are treated as newcomers, because a peer found
+/// earlier may have been in the network long before the session started.
 const FIRST_MINUTE: Timestamp = Timestamp(60_000_000);
 const MAX_VALUE_CHARS: usize = 200;
 
@@ -135,7 +138,7 @@ fn write_history(page: &mut PageWriter, scene: &Scene, rounds: &CopyRounds) {
     page.field_line("rounds", chart);
 }
 
-/// Returns the columns of the closest peers, each with its rank.
+/// Returns the columns of the table of closest peers. Each row is a peer's result and the peer's rank by distance.
 fn peer_columns<'a>(
     scene: &'a Scene<'a>,
     rounds: &'a CopyRounds,
@@ -194,7 +197,8 @@ fn mark_span(scene: &Scene, mark: CopyStatus) -> Span<'static> {
     }
 }
 
-/// Returns the details of a result: a value that differs from most, the known providers, or why there is no value.
+/// Returns the text of a peer's details column: its value if that differs from the best value, the providers that it
+/// returned, the reason that the request failed, or a hint that the peer joined too late to get a copy.
 fn format_details(scene: &Scene, rounds: &CopyRounds, copy: &PeerCopy, has_other_value: bool) -> String {
     let round = &rounds.latest;
     let truth = scene.state.queries.get(round.query).and_then(|query| query.truth.as_ref());

@@ -1,4 +1,4 @@
-//! The help pages. Commands, keys and terms come from the program's own tables.
+//! The help pages, which are generated from kadscope's tables of commands, key bindings and glossary terms.
 
 mod overview;
 
@@ -39,7 +39,7 @@ pub const MOUSE_ACTIONS: &[(&str, &str)] = &[
     ("mouse off", "let the terminal handle the mouse"),
 ];
 
-/// Writes the help on a command or a term, or else on everything.
+/// Writes the help on `topic`, which is a command or a glossary term. Without a topic, this writes the complete help.
 pub(crate) fn write(page: &mut PageWriter, scene: &Scene, topic: Option<&str>) {
     let Some(topic) = topic else { return write_everything(page, scene) };
     let topic = command_for_key(topic).unwrap_or(topic);
@@ -65,7 +65,8 @@ fn write_command(page: &mut PageWriter, scene: &Scene, spec: &CommandSpec) {
     }
 }
 
-/// Writes the entries for a term, the rest of their section, and the commands that have to do with it.
+/// Writes the glossary entries that match `term`, then the other entries in the first match's section, and finally the
+/// commands that mention the term.
 fn write_term(page: &mut PageWriter, term: &str) {
     let matches = glossary::search(term);
     for (_, entry) in &matches {
@@ -103,7 +104,7 @@ fn write_everything(page: &mut PageWriter, scene: &Scene) {
     explain_if_empty(page, scene);
 }
 
-/// Writes the syntax of each command. A search lists those first whose name it matches.
+/// Writes the syntax and description of each command. During a search, commands whose names match are listed first.
 fn write_commands(page: &mut PageWriter, scene: &Scene) {
     let search = scene.ui.active_filter();
     let entry = |spec: &CommandSpec| (spec.usage(), describe_command(spec));
@@ -116,7 +117,7 @@ fn write_commands(page: &mut PageWriter, scene: &Scene) {
 
     let mut specs: Vec<&CommandSpec> = overview::available_groups(scene).flat_map(|(_, specs)| specs).collect();
     specs.sort_by_key(|spec| (!spec.name.eq_ignore_ascii_case(search), !matches_filter(search, spec.name)));
-    // Commands are typed in either case, so the search ignores it.
+    // Commands are case-insensitive, so the search is too.
     let search = search.to_lowercase();
     let entries = specs.into_iter().map(|spec| {
         let (usage, about) = entry(spec);
@@ -138,7 +139,8 @@ pub(crate) fn glossary_title(topic: Topic) -> &'static str {
     if topic == Topic::Screen { "Help" } else { &section_for(topic).title }
 }
 
-/// Writes the glossary of a topic. For the whole screen, it explains the largest view, and all other help follows.
+/// Writes the glossary section for `topic`, and any related sections. For [`Topic::Screen`], this writes the section
+/// about the largest view behind the page, followed by the complete help.
 pub(crate) fn write_glossary(page: &mut PageWriter, scene: &Scene, topic: Topic) {
     if topic == Topic::Screen {
         if scene.ui.active_filter().is_empty() {
@@ -147,7 +149,7 @@ pub(crate) fn write_glossary(page: &mut PageWriter, scene: &Scene, topic: Topic)
         return write_everything(page, scene);
     }
 
-    // The title of this section is that of the page.
+    // Omit the section's heading, because the page already has the same title.
     write_section(page, scene, "", glossary_entries(section_for(topic)));
     let related: &[&Section] = match topic {
         Topic::Pane(Pane::Queries) => &[section_for(Topic::Lookup), glossary::section(TIMELINE_SECTION)],
@@ -199,7 +201,7 @@ fn glossary_entries(section: &Section) -> impl Iterator<Item = (&'static str, St
     section.entries.iter().map(|entry| (entry.term, expand_page_references(entry.definition)))
 }
 
-/// Writes the entries that match the search below a title, or nothing if none does.
+/// Writes `title` as a heading, followed by the entries that match the search. Writes nothing if no entry matches.
 fn write_section<N: AsRef<str>, D: AsRef<str>>(
     page: &mut PageWriter,
     scene: &Scene,

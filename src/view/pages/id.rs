@@ -1,4 +1,4 @@
-//! The page of `id`, which tells others how to connect to this node.
+//! The page that the `id` command opens, which shows how other nodes can connect to this node.
 
 use crate::view::{
     Scene,

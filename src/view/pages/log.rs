@@ -29,7 +29,8 @@ pub(crate) fn write(page: &mut PageWriter, scene: &Scene) {
 
     let state = scene.state;
     let notices = scene.ui.log_rows(state, scene.demo);
-    // A time may be beyond the range of the system's clock, which is small on Windows.
+    // Check every notice, because only some may have a time of day: a timestamp can be outside the range of the system
+    // clock, which is small on Windows.
     let has_wall_clock = notices.iter().any(|notice| state.wall_clock_at(notice.at).is_some());
     let time_width = if has_wall_clock { 17 } else { 7 };
     let text_width = page.width.saturating_sub(time_width + 2);

@@ -69,7 +69,8 @@ pub(crate) fn write(page: &mut PageWriter, scene: &Scene, id: PeerId) {
     }
 }
 
-/// Returns the state of this node, or of another demo node that reports it while its page is open.
+/// Returns the full state of the node `peer`, if it is available. This node's state always is. Another demo node
+/// reports its state only in a live session, while its page is open.
 pub(crate) fn state_of<'a>(scene: &Scene<'a>, peer: &PeerId) -> Option<&'a State> {
     if scene.state.session.peer == *peer {
         return Some(scene.state);
@@ -233,7 +234,7 @@ fn write_direct_queries(page: &mut PageWriter, scene: &Scene, peer: &PeerId) {
         results.push(("ask", *time, Message::from(report)));
     }
 
-    // A tapped program takes no commands.
+    // Omit the empty section for a tapped program, which cannot run the commands that the section would suggest.
     if results.is_empty() && state.session.program.is_some() {
         return;
     }

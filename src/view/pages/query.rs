@@ -1,5 +1,5 @@
-//! The page of a query: its result, time, failures and holders, then its diagram, and below that everything else that
-//! is known.
+//! The page of a query, in three parts: the *answer*, which summarizes the result, time, failures and holders; the
+//! diagram of the lookup; and the *details*, which list everything else that is known.
 
 mod answer;
 pub(crate) mod details;
@@ -33,9 +33,9 @@ use kadscope_engine::{
     state::{Lookup, Query},
 };
 
-/// The lines that the answer leaves to the diagram, including its titles.
+/// The lines reserved for the diagram, including its column titles. The answer above is truncated to leave this many.
 const MIN_DIAGRAM_HEIGHT: u16 = 8;
-/// From this height on, the answer starts with a sentence, and a blank line follows it.
+/// The minimum height at which the answer starts with a description of the lookup and ends with a blank line.
 const MIN_SPACIOUS_HEIGHT: u16 = 22;
 
 pub(crate) fn title(scene: &Scene, id: QueryId) -> Vec<Part> {
@@ -82,7 +82,8 @@ pub(crate) fn draw(canvas: &mut Canvas, frame: Rect, inside: Rect, scene: &Scene
     let (top, rest) = split_top(inside, to_u16(answer.len()));
     canvas.write_lines(padded(top), answer);
 
-    // The page opens with an overview. The other rows appear once the user selects one.
+    // At first, the diagram is condensed to fit on the screen. Once the user selects a row, the diagram gets unlimited
+    // height, so that the remaining rows appear.
     let height = if ui.selected_page_row().is_some() { u16::MAX } else { rest.height };
     let diagram = Diagram::new(scene, query, lookup, Size::new(width, height));
     let (titles, list) = split_top(padded(rest), 1);
@@ -93,7 +94,7 @@ pub(crate) fn draw(canvas: &mut Canvas, frame: Rect, inside: Rect, scene: &Scene
 
 /// One line of the scrolled part of the page.
 enum Item {
-    /// A line of the diagram, which is drawn only if it is visible, and its peer.
+    /// The index of a line of the diagram, and the peer on that line, if any. The line is drawn only if it is visible.
     Diagram(usize, Option<PeerId>),
     Text(Line<'static>),
 }

@@ -140,7 +140,7 @@ fn write_details(page: &mut PageWriter, scene: &Scene, record: &RecordEntry) {
     page.field("stored", since.as_deref().unwrap_or("earlier, time unknown"));
 }
 
-/// Writes what will happen to a record in the store.
+/// Writes when a stored record expires and when it will be republished.
 fn write_schedule(page: &mut PageWriter, scene: &Scene, record: &RecordEntry) {
     let Scene { state, now, .. } = *scene;
 
@@ -165,7 +165,8 @@ fn write_schedule(page: &mut PageWriter, scene: &Scene, record: &RecordEntry) {
     page.field("republish", &resend);
 }
 
-/// Writes the value as indented JSON if it is that, and in hex unless it has already been shown that way.
+/// Writes the value in further formats: pretty-printed if it is a JSON object or array, and in hex unless the top of
+/// the page already shows it in hex.
 fn write_other_formats(page: &mut PageWriter, record: &RecordEntry) {
     let Some(value) = record.value.as_deref() else { return };
     let json: Option<serde_json::Value> = serde_json::from_slice(value).ok();

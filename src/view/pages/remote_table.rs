@@ -1,5 +1,5 @@
-//! The routing table of another peer, as that peer returned it: its buckets, as rows and in the keyspace, and its
-//! entries.
+//! The page of a routing table read from a peer. It shows the buckets as a table and as a map, and then lists every
+//! entry.
 
 use std::collections::BTreeSet;
 

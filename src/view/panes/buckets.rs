@@ -1,6 +1,7 @@
-//! The routing table pane: one row per bucket, with its prefix and its peers, by name if they fit.
+//! The routing table pane: one row per bucket, with the bucket's prefix and peers. Peers are named if there is room.
 //!
-//! Zoomed, the pane shows the map of the buckets, and in a wide window their details and latest changes beside it.
+//! When zoomed, the pane shows the map instead. A wide window adds a column of details beside the map: the table, the
+//! peers in one bucket, and the latest changes.
 
 mod rows;
 
@@ -38,14 +39,14 @@ use crate::{
 use kadscope_engine::{dht::kad_index, format::pluralize, state::Query};
 use rows::{Table, TableLayout, bucket_line, own_line};
 
-/// The zoomed pane has the details beside the map from this width on.
+/// The minimum width at which the zoomed pane shows the column of details beside the map.
 const MIN_WIDTH_FOR_DETAILS: u16 = 110;
-/// The width of those details.
+/// The width of the column of details.
 const DETAILS_WIDTH: u16 = 60;
-/// Lines of the latest changes in the details, including their title.
+/// The rows for the latest routing table changes in the column of details, including their title.
 const CHANGES_HEIGHT: u16 = 6;
 
-/// Stands before the number of a bucket if the rows of empty buckets above it are left out.
+/// The mark in front of a bucket's number if empty buckets directly above that bucket are omitted.
 const GAP_MARK: &str = "⋮";
 
 /// Returns the height at which the pane, including its frame, shows everything.
@@ -61,14 +62,14 @@ pub(crate) fn preferred_height(scene: &Scene, width: u16) -> u16 {
     table_height + note_height
 }
 
-/// Returns the heights of the pane without and with the rows of empty buckets that it can spare.
+/// Returns the pane's minimum and preferred heights. The minimum omits the rows of empty buckets where that is allowed.
 pub(super) fn heights(scene: &Scene, width: u16) -> RangeInclusive<u16> {
     let Scene { state, demo, ui, .. } = *scene;
     let preferred = preferred_height(scene, width);
     if scene.state.is_alone() {
         return preferred..=TABLE_OVERHEAD + scene.state.bucket_count() + 1;
     }
-    // In a demo, the empty buckets are part of the example.
+    // A demo always shows its empty buckets, because they are part of what it teaches.
     if demo.exists() || ui.open_bucket().is_some() || table_problem(scene).is_some() {
         return preferred..=preferred;
     }
@@ -112,7 +113,8 @@ fn title(scene: &Scene, width: u16) -> Vec<Part> {
     title
 }
 
-/// Explains the glyphs. `skipped` is the number of empty buckets for which there is no room.
+/// Returns the legend of the table's glyphs. `skipped` is the number of empty buckets omitted for lack of room, and
+/// `has_own_row` is true if this node's `@ you` row is visible.
 fn legend(scene: &Scene, skipped: usize, has_own_row: bool) -> Legend {
     let Scene { state, theme, .. } = *scene;
     let mut legend = Legend::default();
@@ -140,7 +142,8 @@ fn legend(scene: &Scene, skipped: usize, has_own_row: bool) -> Legend {
     legend
 }
 
-/// Draws the table, the members of one bucket, and the latest changes below each other. Returns the table's legend.
+/// Draws the column of details: from top to bottom, the table, the peers in the selected or closest bucket, and the
+/// latest changes. Returns the table's legend.
 fn draw_details(canvas: &mut Canvas, area: Rect, scene: &Scene) -> Legend {
     let Scene { state, ui, .. } = *scene;
     let table_height = (preferred_height(scene, area.width) - 2).max(state.bucket_count() + 2);
@@ -162,8 +165,10 @@ fn draw_details(canvas: &mut Canvas, area: Rect, scene: &Scene) -> Legend {
     legend
 }
 
-/// Returns the bucket that covers the key of the query being shown. A lookup starts with the peers in it, so
-/// this returns `None` while a guess is due.
+/// Returns the bucket that covers the key of the query being shown.
+///
+/// Returns `None` while the user is asked to guess the lookup's next step. A lookup starts with the peers in this
+/// bucket, so marking the bucket would give away the answer.
 fn key_bucket(scene: &Scene) -> Option<u16> {
     if scene.state.is_alone() || scene.hides.next_step {
         return None;
@@ -172,7 +177,8 @@ fn key_bucket(scene: &Scene) -> Option<u16> {
     Some(lookup.target.common_prefix(&scene.state.position))
 }
 
-/// Draws one row per bucket. If the area is too low, this node's own row goes first, and then the empty buckets.
+/// Draws one row per bucket, followed by a row for this node. If the area is too short, this node's row is dropped
+/// first, and then the rows of empty buckets.
 fn draw_table(canvas: &mut Canvas, area: Rect, scene: &Scene) -> (Legend, Overflow) {
     let Scene { state, demo, ui, theme, .. } = *scene;
     if scene.state.is_alone() && area.height >= scene.state.bucket_count() {
@@ -238,7 +244,8 @@ fn draw_row(canvas: &mut Canvas, area: Rect, scene: &Scene, layout: &TableLayout
     }
 }
 
-/// Draws the first buckets of a node that is alone. If the area is too low, the titles go first.
+/// Draws the first few buckets, all empty, of a node that knows no peers. If the area is too short, the column titles
+/// are dropped first.
 fn draw_empty_table(canvas: &mut Canvas, area: Rect, scene: &Scene) -> Legend {
     let layout = TableLayout::new(scene, Table::own(scene.state), area.width);
     let count = scene.state.bucket_count();
@@ -277,7 +284,9 @@ fn table_problem(scene: &Scene) -> Option<Prose> {
     Some(Prose::plain(&format!("All buckets are empty: {reason}.")))
 }
 
-/// Returns whether a connected server is about to appear in the table, whose report lags behind that of the peer.
+/// Returns whether a connected server qualifies for the routing table.
+///
+/// The node reports its table later than it reports the peer, so the table may still look empty for a moment.
 fn has_eligible_peer(scene: &Scene) -> bool {
     let peers = &scene.state.peers;
     let mut connected = peers.iter().take(peers.connected_count());
@@ -285,7 +294,7 @@ fn has_eligible_peer(scene: &Scene) -> bool {
         .any(|peer| peer.is_server == Some(true) && crate::view::widgets::peer_status::dialable_address(peer).is_some())
 }
 
-/// Returns the facts about one bucket in a line.
+/// Returns a one-line summary of a bucket, such as `Bucket #0 · 4/20 · index 255 · 50% of the keyspace`.
 fn summary_line(scene: &Scene, cpl: u16, width: u16) -> Line<'static> {
     let Scene { state, theme, .. } = *scene;
     let bucket = state.buckets.get(cpl);

@@ -1,4 +1,4 @@
-//! The Network pane: the map of all nodes around a key, and the list of the demo network's nodes or of a crawl.
+//! The Network pane: a map of all nodes around a key, and a list of the nodes in the demo network or in the last crawl.
 
 pub(crate) mod crawl;
 mod guests;
@@ -41,11 +41,12 @@ use kadscope_engine::{
 
 /// A key in the title is shortened to this many columns.
 const MAX_KEY_WIDTH: usize = 24;
-/// From this width on, the list stands beside the map. It is the inside of a window of 120 columns.
+/// The minimum width at which the list is shown beside the map: a window of 120 columns, minus the pane's frame.
 const MIN_WIDTH_FOR_BOTH: u16 = 118;
-/// The width of the list's marks, states and gaps. The names and the column about the key come on top of that.
+/// The width that the list needs for the `you` marker, the state column and the gaps between columns. It excludes the
+/// node names and the column that says what each node holds.
 const LIST_OVERHEAD: usize = 17;
-/// The list has all of its columns at this width.
+/// The maximum width of the list beside the map, which is enough for all of its columns.
 const MAX_LIST_WIDTH: u16 = 86;
 
 pub(crate) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene) {
@@ -96,7 +97,8 @@ fn draw_map_and_list(
     }
 }
 
-/// Returns the widths of the column that says what each demo node holds, with its short and its long words.
+/// Returns the minimum and maximum width of the column that says what each demo node holds. For provider records, the
+/// column has a short wording (`■ points`) and a long wording (`■ points to a provider`).
 fn holding_widths(scene: &Scene) -> RangeInclusive<usize> {
     match scene.ui.sort_target(scene.state) {
         Some(target) if target.kind == RecordKind::Provider && scene.demo.exists() => {
@@ -137,7 +139,8 @@ fn title(scene: &Scene, node_list: &NodeList) -> Vec<Part> {
     {
         let expired = scene.holders(Subject::new(target.kind, &target.key)).describe_expired(scene.now);
         if are_holders_known(scene, target) {
-            // The expired copies already imply how many are left.
+            // A text such as "2 of 5 copies expired" implies how many are left, so the count of holders can then be
+            // dropped sooner from a title that is too long.
             let priority = if expired.is_some() { 3 } else { 1 };
             title.push(part(priority, format_holders(scene, node_list, target), theme.mark));
             let outdated = demo.dissenting_holders(target.kind, &target.key, None).len();
@@ -178,12 +181,14 @@ fn rank<T: PartialEq>(closest: &[T], node: &T) -> Option<String> {
     closest.iter().position(|other| other == node).map(|index| (index + 1).to_string())
 }
 
-/// Returns whether the holders of a key are known. A recording has them only for the end of a query.
+/// Returns whether the holders of a key are known. They always are in a live session, but a recording reports them only
+/// when a query ends.
 fn are_holders_known(scene: &Scene, target: &SortTarget) -> bool {
     are_stats_known(scene) || scene.demo.has_reported_holders(target.kind, &target.key)
 }
 
-/// Returns whether the load and the stores of the nodes are known. Recordings do not have them.
+/// Returns whether the statistics of the demo nodes, such as their connection and record counts, are known. Recordings
+/// do not include them.
 fn are_stats_known(scene: &Scene) -> bool {
     scene.ui.is_live()
 }
@@ -192,7 +197,8 @@ fn is_held_locally(scene: &Scene, node_list: &NodeList) -> bool {
     scene.demo.index_of(&scene.state.session.peer).is_some_and(|index| node_list.is_holder(index))
 }
 
-/// Returns a phrase such as "4 nodes point to n0". A provider counts only if it is one of the k closest nodes.
+/// Says how many nodes hold a provider record for the key, as in "4 nodes point to n0". A provider that holds the
+/// record is counted only if it is among the k closest nodes.
 fn format_pointers(scene: &Scene, node_list: &NodeList, providers: &Providers) -> String {
     let Scene { state, demo, .. } = *scene;
     let sender = Some(&state.session.peer).filter(|peer| providers.is_active(peer));
@@ -223,7 +229,7 @@ fn format_holders(scene: &Scene, node_list: &NodeList, target: &SortTarget) -> S
 fn draw_table(canvas: &mut Canvas, area: Rect, scene: &Scene, node_list: &NodeList, rows: Vec<(Row, NodeIndex)>) {
     let Scene { state, demo, theme, .. } = *scene;
     let NodeList { sort, target, origin, .. } = node_list;
-    // Without a key, distances are measured from this node, which would always be the closest itself.
+    // Without a key, distances are measured from this node. Exclude it then, because it would always rank first.
     let closest = demo.closest(origin, state.session.k, target.is_none().then_some(&state.session.peer));
 
     let name_width = names::demo_name_width(scene).max(5);

@@ -42,13 +42,14 @@ use kadscope_engine::{
     },
 };
 
-/// A newly selected node reports its existing connections within this time. Those peers may have identified earlier.
+/// The time that a newly selected node takes to report its existing connections. A peer that seems to connect within
+/// this time may have connected and identified itself long before.
 const SNAPSHOT_DELAY: Duration = Duration::from_secs(1);
-/// Columns of the ping chart. Each covers five seconds.
+/// The width of the ping chart. Each column covers five seconds.
 const PING_CHART_WIDTH: usize = 12;
-/// From this width on, the table spells out the status and has the full addresses.
+/// The minimum width at which the table spells out each status and shows full addresses.
 const MIN_DETAILED_WIDTH: u16 = 70;
-/// From this width on, a hash has four groups of bits instead of three.
+/// The minimum width of the table at which the hash column shows up to 16 bits instead of 12.
 const MIN_WIDTH_FOR_LONG_HASH: u16 = 50;
 const HASH_GROUP_WIDTH: usize = "0101 ".len();
 const MAX_CLAIMED_NAME_WIDTH: usize = 16;
@@ -58,13 +59,14 @@ const BUCKET_WIDTH: usize = "pending".len();
 const CONNECTED_PRIORITY: u8 = 3;
 const HIDDEN_FIRST: &[&str] =
     &["since", "chart", "TTL", "mDNS", "agent", "seen", "bucket", "found by", "ping", "address"];
-/// Demo nodes all have the same agent, and were found in the same way.
+/// The order in which a narrow table drops its columns in a demo. `agent` and `found by` go earlier than usual, because
+/// they are the same for all demo nodes.
 const HIDDEN_FIRST_IN_DEMO: &[&str] =
     &["since", "agent", "chart", "TTL", "mDNS", "found by", "ID", "seen", "ping", "bucket", "address", "hash"];
 
 /// Returns how many rows the pane could fill.
 pub(crate) fn preferred_rows(scene: &Scene) -> u16 {
-    // Without peers, the pane explains why it is empty.
+    // An empty pane explains why there are no peers, so it takes as many rows as it can get.
     if scene.state.peers.is_empty() { u16::MAX } else { to_u16(scene.state.peers.len()) }
 }
 
@@ -79,7 +81,7 @@ pub(super) fn height(scene: &Scene, peer_rows: u16, width: u16) -> u16 {
     table.saturating_add(diagnosis)
 }
 
-/// Returns the further rows that the pane needs for this node's address.
+/// Returns the extra rows that the pane needs to show this node's address below the peers.
 pub(super) fn address_height(scene: &Scene, width: u16) -> u16 {
     own_address(scene).map_or(0, |(_, address)| to_u16(2 + wrap_address(address, width.saturating_sub(4).into()).len()))
 }
@@ -96,7 +98,7 @@ pub(crate) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene) {
     }
     if state.peers.is_empty() {
         let mut reason = why_empty(scene);
-        // Elsewhere, the Queries pane says this.
+        // With tabs, the Queries pane is not visible, so repeat its advice on starting a second node here.
         if canvas.layout.has_tabs()
             && let Some(command) = lone::second_node_command(scene)
         {
@@ -140,8 +142,8 @@ pub(crate) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene) {
     frame::draw_statistics(canvas, area, scene, &legend, overflow);
 }
 
-/// Returns the counts that the title lacks, and the unusual glyphs among the visible peers. The legend of the routing
-/// table has the usual ones.
+/// Returns the pane's legend: the counts of connected and silent peers if they do not fit in the title, and any unusual
+/// status glyphs among the visible `peers`. The routing table's legend explains the usual glyphs.
 fn legend<'a>(scene: &Scene, width: u16, peers: impl Iterator<Item = &'a Peer>) -> Legend {
     let mut legend = Legend::default();
     let connected = scene.state.peers.responsive_count();
@@ -165,7 +167,8 @@ fn legend<'a>(scene: &Scene, width: u16, peers: impl Iterator<Item = &'a Peer>) 
     legend
 }
 
-/// Returns how many peers the list has in its current order.
+/// Returns how many peers are listed. Sorting by any column other than the status limits the list to
+/// [`MAX_FILTERED_PEERS`].
 fn listed_count(scene: &Scene) -> usize {
     let limit = if scene.ui.orders().peers.column == PeerColumn::Status { usize::MAX } else { MAX_FILTERED_PEERS };
     scene.state.peers.len().min(limit)
@@ -185,7 +188,7 @@ fn title(scene: &Scene) -> Vec<Part> {
         title.push(part(1, format!("{}{qualifier}", peers.len()), theme.quiet));
     }
     if announced > 0 {
-        // That a peer is silent matters more than how it was found.
+        // If the title is too long, drop the mDNS count before the count of silent peers, which matters more.
         let priority = if peers.silent_count() > 0 { CONNECTED_PRIORITY + 1 } else { 2 };
         title.push(part(priority, format!("{announced} by mDNS"), theme.quiet));
     }
@@ -206,7 +209,8 @@ fn title(scene: &Scene) -> Vec<Part> {
     title
 }
 
-/// Returns the address that other machines should dial, with a label that says how sure that is.
+/// Returns a label and the address that other machines should dial. The label says "Others can reach you at" only if a
+/// peer has successfully dialed this node back.
 fn own_address<'a>(scene: &Scene<'a>) -> Option<(&'static str, &'a Multiaddr)> {
     let state = scene.state;
     let address = state.address_to_share().filter(|address| is_reachable_from_outside(address))?;
@@ -244,7 +248,7 @@ fn wrap_address(address: &Multiaddr, width: usize) -> Vec<Line<'static>> {
     lines.iter().flat_map(|line| text::wrap_escaped(line, width)).collect()
 }
 
-/// A peer in a table. Of a routing table entry, only the ID may be known.
+/// A row in a table of peers. `peer` is `None` for a routing table entry about which only the ID is known.
 #[derive(Clone, Copy)]
 pub(crate) struct PeerRow<'a> {
     id: PeerId,
@@ -281,7 +285,7 @@ pub(crate) fn draw_table(canvas: &mut Canvas, area: Rect, scene: &Scene, pane: P
     let (address_width, max_address_width) = address_widths(scene, &peers, is_detailed).into_inner();
     let claimed_width = claimed_name_width(&peers);
     let max_hash_width = max_hash_width(area);
-    // A narrow demo table has no text that could take up the spare columns.
+    // A narrow table in a demo has no address or agent column to fill the spare width, so the bucket column grows.
     let max_bucket_width = if is_demo && !is_detailed { usize::MAX } else { BUCKET_WIDTH };
     // Keep two blanks between a wide bucket label and the ping.
     let min_ping_width = if max_bucket_width > BUCKET_WIDTH { 7 } else { 6 };
@@ -368,18 +372,18 @@ fn widest(scene: &Scene, peers: &[&Peer], format: fn(&Scene, &Peer) -> String) -
     peers.iter().map(|peer| text::width(&format(scene, peer))).fold(1, usize::max)
 }
 
-/// Guests have no demo names.
+/// Returns the width of the peer column: that of a demo name such as `n12`, or of a short ID if any peer is external.
 fn id_width(scene: &Scene) -> usize {
     if scene.demo.exists() && scene.demo.guests.iter().len() == 0 { demo_name_width(scene) } else { TAIL }
 }
 
-/// Returns 0 if no peer claims a name.
+/// Returns the width of the column for the names that peers claim, or 0 if none of `peers` claims a name.
 fn claimed_name_width(peers: &[&Peer]) -> usize {
     let names = peers.iter().filter_map(|peer| peer.name.as_deref());
     names.map(|name| text::width(name).clamp("name".len(), MAX_CLAIMED_NAME_WIDTH)).max().unwrap_or(0)
 }
 
-/// Returns the width below which the addresses are left out, and the most that they can use.
+/// Returns the minimum and maximum width of the address column. The column is hidden if its minimum does not fit.
 fn address_widths(scene: &Scene, peers: &[&Peer], is_detailed: bool) -> RangeInclusive<usize> {
     const MAX_HOST_WIDTH: usize = 40;
 
@@ -412,7 +416,7 @@ fn status_title(is_detailed: bool, is_ascending: Option<bool>) -> &'static str {
 
 /// Returns whether one of the newest running queries is waiting for a response from a peer.
 fn has_request_in_flight(scene: &Scene, peer: &PeerId) -> bool {
-    /// Keeps the cost of a frame independent of the number of queries.
+    /// The maximum number of queries to check, so that drawing does not slow down when many queries are running.
     const MAX_QUERIES: usize = 8;
 
     let queries = &scene.state.queries;
@@ -423,7 +427,8 @@ fn has_request_in_flight(scene: &Scene, peer: &PeerId) -> bool {
     })
 }
 
-/// Returns the number of the bucket that holds a peer, or a dash if the peer is not in the routing table.
+/// Returns the cell of the bucket column: a number such as `#3`, `pending` if the peer is waiting for a slot, or a dash
+/// if the peer is not in the routing table.
 fn bucket(scene: &Scene, row: &PeerRow) -> Line<'static> {
     let entries = scene.state.buckets.get(row.cpl).map_or(&[][..], |bucket| &bucket.entries);
     if scene.state.buckets.pending(row.cpl).is_some_and(|pending| pending.peer == row.id) {
@@ -467,12 +472,15 @@ fn agent(scene: &Scene, peer: &Peer) -> String {
     }
 }
 
-/// Returns whether a peer's agent is unknown because the tap sees only Kademlia, and not the program's identify.
+/// Returns whether a peer's agent is unknown because kadscope is attached to another program. The tap in that program
+/// observes only Kademlia, and not the identify protocol, which carries the agent.
 pub(crate) fn is_agent_hidden(scene: &Scene, peer: &Peer) -> bool {
     scene.state.session.program.is_some() && peer.agent.as_deref().is_none_or(str::is_empty)
 }
 
-/// Returns whether a connected peer has not identified itself, although it had enough time while this node was watched.
+/// Returns whether a connected peer has failed to identify itself within [`IDENTIFY_TIMEOUT`].
+///
+/// Only connections opened since this node was selected count, because kadscope may have missed an earlier exchange.
 pub(crate) fn is_unidentified(scene: &Scene, peer: &Peer) -> bool {
     let watched_since = scene.state.selected_at.after(SNAPSHOT_DELAY);
     let had_enough_time =
@@ -519,7 +527,8 @@ fn short_address(scene: &Scene, peer: &Peer) -> String {
         })
 }
 
-/// Returns the TCP port of a peer on this machine, whose address would not tell it from the others.
+/// Returns the loopback TCP port of a peer on this machine, or `None` for any other peer. Peers on this machine share
+/// an IP address, so only the port tells them apart.
 fn local_port(scene: &Scene, peer: &Peer) -> Option<u16> {
     let host = dialable_address(peer)?.iter().next();
     if scene.state.listen_addresses.iter().all(|own| own.iter().next() != host) {
@@ -532,7 +541,8 @@ fn local_port(scene: &Scene, peer: &Peer) -> Option<u16> {
     ports.min()
 }
 
-/// Explains what keeps this node and the listed peers apart, if anything.
+/// Explains any detected problem that prevents connections with peers: a firewall, blocked mDNS, or a node that listens
+/// only on loopback.
 fn diagnose(scene: &Scene) -> Option<Prose> {
     let state = scene.state;
     let diagnosis = if let Some(firewall) = state.firewall_diagnosis() {

@@ -1,4 +1,5 @@
-//! The newest records and requests, in the rows that the main panes can spare. A click opens the full view.
+//! Previews of the Records and Requests panes, which show the newest entries in the rows that the main panes can spare.
+//! Clicking a preview opens the full pane.
 
 use ratatui::{layout::Rect, text::Line};
 
@@ -25,22 +26,25 @@ use crate::{
 };
 use kadscope_engine::{dht::TAIL, state::records::RecordEntry};
 
-/// The panes grow by this many peers at a time, so that their borders rarely move.
+/// The main panes reserve rows for a multiple of this many peers, so that their borders rarely move as peers join.
 const PEERS_PER_STEP: usize = 4;
-/// The frame of the Queries pane, its lists and their divider.
+/// The rows that the Queries pane needs besides the lookup: its frame, its lists, and the divider below the lists.
 const QUERIES_OVERHEAD: u16 = 9;
-/// The Queries pane also shows the map, and the details of a peer or a bucket.
+/// The minimum height of the Queries pane above a preview. Even if lookups are short, the pane needs room for the map,
+/// or for the details of a peer or a bucket.
 const MIN_QUERIES_HEIGHT: u16 = 26;
-/// In a wider table, the times would be far from the results.
+/// The maximum width of the table of requests, not counting claimed names. In a wider table, each request's time would
+/// be too far from its result.
 const MAX_REQUESTS_WIDTH: u16 = 84;
 
-/// Gives the previews the rows that the main panes cannot fill in a network of this size.
+/// Shrinks the main panes to the heights that a network of this size needs, and gives the freed rows to the previews.
 pub(super) fn make_room(areas: PaneAreas, scene: &Scene, window: Rect, needs_address: bool) -> PaneAreas {
     let Scene { state, demo, .. } = *scene;
     if scene.hides.previews || demo.is_starting() {
         return areas;
     }
-    // The temporary peer of a direct request must move no border.
+    // Ignore the temporary clients that another kadscope creates for direct requests, so that the borders do not move
+    // when such a client comes and goes.
     let lasting_peers =
         state.peers.filter_candidates().take(areas.queries.height.into()).filter(|peer| !peer.is_temporary());
     let peer_count = demo.nodes.len().saturating_sub(1).max(lasting_peers.count());
@@ -56,10 +60,10 @@ pub(super) fn make_room(areas: PaneAreas, scene: &Scene, window: Rect, needs_add
         .with_requests(queries_height.max(MIN_QUERIES_HEIGHT))
 }
 
-/// Returns the number of peers that the Peers pane should have room for, including future ones.
+/// Returns the number of peers that the Peers pane should have room for, including peers that may join later.
 ///
-/// A tall window always has a spare row for a temporary peer. A short one gives a lone node no spare rows, because its
-/// empty buckets and the advice after its failed commands need them.
+/// A tall window always reserves a spare row for a temporary peer. A short window reserves no rows if the node has no
+/// peers, because the rows are needed for the empty buckets and for the advice that follows a failed command.
 fn reserved_rows(peer_count: usize, window: Rect) -> usize {
     let least = match window.height {
         ..30 => peer_count,

@@ -39,9 +39,10 @@ use crate::{
 };
 use kadscope_engine::{dht::Kind, format::pluralize, state::Query};
 
-/// From this height on, the pane starts with charts of the last minutes.
+/// The minimum height at which the pane shows a row of recent activity charts at the top, even when not zoomed.
 const MIN_HEIGHT_FOR_CHARTS: u16 = 48;
-/// In a lower area, the divider below the lists is drawn only if it has a count.
+/// The minimum height at which a plain divider is drawn below the lists. In a shorter area, the divider is drawn only
+/// if it carries a count of hidden rows, such as `3 more done`.
 const MIN_HEIGHT_FOR_BARE_DIVIDER: u16 = 12;
 /// A key in a row is shortened to this many columns.
 const MAX_KEY_WIDTH: usize = 24;
@@ -100,7 +101,8 @@ fn title(scene: &Scene, inside: Rect, has_detail: bool) -> Vec<Part> {
     title
 }
 
-/// Returns what the pane shows in place of a lookup's diagram.
+/// Returns the name of the current view for the pane's title, such as `table` or `timeline`. The default view, the
+/// diagram of a lookup, has no name.
 fn view_name(scene: &Scene) -> Option<&'static str> {
     match (scene.ui.lookup_view(), scene.ui.followed_query(scene.state)) {
         _ if shows_table(scene) => Some("table"),
@@ -149,7 +151,8 @@ pub(crate) fn draw_contents(canvas: &mut Canvas, area: Rect, scene: &Scene) -> (
     (lookup_map::draw(canvas, map_area, scene, query, &lookup_legend), Overflow::default())
 }
 
-/// Draws the queries, the incoming requests, and a divider that counts the hidden ones. Returns the area below them.
+/// Draws the list of queries, the list of incoming requests, and a divider that says how many entries did not fit.
+/// Returns the remaining area below.
 fn draw_lists(canvas: &mut Canvas, area: Rect, scene: &Scene, followed: Option<&Query>, heights: &ListHeights) -> Rect {
     let visible = visible_queries(scene, followed, heights.queries);
     let rest = draw_list(canvas, area, scene, &visible, followed);
@@ -243,7 +246,7 @@ fn list_row(scene: &Scene, query: &Query, is_followed: bool, name_width: usize, 
         line.push_span(Span::styled(format!(" · {}", text::escape(source)), theme.quiet));
     }
 
-    // The time of a paused query would only measure how long the viewer takes.
+    // Hide the elapsed time of a paused query, because it would only measure how long the user has kept it paused.
     let time = if is_running && state.paused.is_some() {
         "paused".to_owned()
     } else {

@@ -1,5 +1,5 @@
-//! The node's store: one row per record, the latest first. Below it are the records removed or refused lately,
-//! and the explanation of the selected record.
+//! The Records pane: one row per record in this node's store, newest first by default. Below the list are the recently
+//! removed or refused records, and an explanation of the selected record.
 
 pub(crate) mod copies;
 pub(crate) mod detail;
@@ -44,13 +44,13 @@ const SHORT_EXPIRED_LABEL: &str = "expired";
 /// Shown for a local record that is waiting for a server. It replaces the expiry, since that column is always visible.
 const NOT_SENT: &str = "not sent";
 
-/// Removed and refused records are only shown if the inside of the pane is at least this high.
+/// The minimum height inside the pane at which removed and refused records are shown.
 const MIN_HEIGHT_FOR_HISTORY: u16 = 9;
 /// Removed and refused records take at most an eighth of the pane.
 const HISTORY_HEIGHT_DIVISOR: u16 = 8;
-/// The selected record is only explained if the inside of the pane is at least this high.
+/// The minimum height inside the pane at which the selected record is explained.
 const MIN_HEIGHT_FOR_DETAIL: u16 = 12;
-/// The height of the list above that explanation, including the column titles.
+/// The minimum height of the list, including its column titles, when a record is explained below it.
 const MIN_LIST_HEIGHT: u16 = 4;
 /// The width of the expiry column if it only shows times.
 const TIME_WIDTH: usize = 8;
@@ -121,7 +121,8 @@ pub(crate) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene) {
     frame::draw_legend(canvas, area, scene, &legend, overflow);
 }
 
-/// Returns whether the pane explains a record. An audience sees the explanation only of one that is selected.
+/// Returns whether the pane has an explanation of a record below the list. During a presentation or a script, the
+/// explanation appears only if the user has selected a record.
 fn has_detail(scene: &Scene, inside: Rect) -> bool {
     let ui = scene.ui;
     inside.height >= MIN_HEIGHT_FOR_DETAIL
@@ -146,7 +147,7 @@ pub(crate) fn draw_node_store(canvas: &mut Canvas, inside: Rect, scene: &Scene) 
     canvas.drawn.max_scroll = to_u16(max_scroll);
 }
 
-/// Draws removed and refused records at the bottom of an area. Returns the rest of it.
+/// Draws the recently removed and refused records at the bottom of `area`. Returns the remaining area above them.
 fn draw_history(canvas: &mut Canvas, area: Rect, scene: &Scene) -> Rect {
     let lines = history_lines(scene, area);
     let height = u16::try_from(lines.len()).unwrap_or(0);
@@ -155,7 +156,8 @@ fn draw_history(canvas: &mut Canvas, area: Rect, scene: &Scene) -> Rect {
     list_area
 }
 
-/// Draws records as a table. If the pane `has_detail`, the columns that it repeats are left out.
+/// Draws records as a table. If `has_detail` is true, the publisher column is omitted, because the explanation below
+/// the table names the publisher.
 fn draw_rows(canvas: &mut Canvas, area: Rect, scene: &Scene, rows: Vec<(Row, &RecordEntry)>, has_detail: bool) {
     let has_expired_record = rows.iter().any(|(_, record)| record.is_expired(scene.now));
     let has_expired_copies = rows.iter().any(|(_, record)| expired_copies(scene, record).is_some());
@@ -211,7 +213,8 @@ fn draw_rows(canvas: &mut Canvas, area: Rect, scene: &Scene, rows: Vec<(Row, &Re
         .draw(canvas, area, scene, Pane::Records, rows);
 }
 
-/// Returns a record's value, or as much about its provider as fits.
+/// Returns a record's value or, for a provider record, a text such as `provided by n3`. That text becomes `(provider)`
+/// if it does not fit in `width`.
 pub(crate) fn format_content(scene: &Scene, record: &RecordEntry, width: usize) -> String {
     const PREFIX: &str = "provided by ";
 
@@ -292,12 +295,13 @@ pub(crate) fn format_expiry(scene: &Scene, record: &RecordEntry, max_width: usiz
     }
 }
 
-/// Returns how many copies of this node's own value have expired at other peers; `None` if none has.
+/// Describes how many copies of this node's own value have expired on other peers, as in
+/// `2 of 5 copies expired 10 s ago`. Returns `None` if no copy has expired.
 pub(crate) fn expired_copies(scene: &Scene, record: &RecordEntry) -> Option<String> {
     remote_copies(scene, record)?.describe_expired(scene.now)
 }
 
-/// Returns the copies of this node's own value at other peers.
+/// Returns what is known about a value's copies on other peers, or `None` unless `record` is this node's own value.
 fn remote_copies(scene: &Scene, record: &RecordEntry) -> Option<Holders> {
     let is_own_value = record.expires_at.is_none() && record.identity.provider().is_none();
     is_own_value.then(|| scene.holders(record))
@@ -310,7 +314,8 @@ struct HistoryEntry {
     description: String,
 }
 
-/// Returns one line for each record that was removed or refused within the last minute, newest first, as far as they fit.
+/// Returns one line for each record that was removed or refused within the last minute, newest first. The oldest lines
+/// are dropped if there is no room for them.
 fn history_lines(scene: &Scene, area: Rect) -> Vec<Line<'static>> {
     let Scene { state, theme, now, .. } = *scene;
     if area.height < MIN_HEIGHT_FOR_HISTORY {
@@ -318,7 +323,7 @@ fn history_lines(scene: &Scene, area: Rect) -> Vec<Line<'static>> {
     }
 
     let mut entries = Vec::new();
-    // The row of a record already says that a peer has replaced this node's value.
+    // Skip this node's values that a peer has replaced, because their rows in the table already say `replaced by`.
     let is_marked =
         |identity: &RecordIdentity| state.records.find(identity).is_some_and(|record| record.replacement.is_some());
     for removed in state.records.recently_removed(now).filter(|removed| !is_marked(&removed.record.identity)) {
@@ -358,7 +363,7 @@ fn history_lines(scene: &Scene, area: Rect) -> Vec<Line<'static>> {
         .collect()
 }
 
-/// Returns the name of a value or a provider record.
+/// Returns a record's name: its key, followed by the provider if there is one, as in `film (provider n3)`.
 pub(crate) fn item_name(scene: &Scene, item: &RecordIdentity) -> String {
     let provider = item.provider().map(|peer| names::short(scene, &peer));
     let key = scene.state.key_label(&item.key);

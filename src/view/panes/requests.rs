@@ -32,12 +32,12 @@ use kadscope_engine::dht::{Direction, Mode, RpcKind};
 
 /// The maximum number of requests on a demo node's page.
 const MAX_LISTED_REQUESTS: usize = 12;
-/// From this size on, the totals and rankings have room beside the charts and the list.
+/// The minimum width and height at which the dashboard also shows the totals by type, the top senders and the top keys.
 const MIN_WIDTH_FOR_ALL_PANELS: u16 = 110;
 const MIN_HEIGHT_FOR_ALL_PANELS: u16 = 26;
 /// Below this height, only the list is shown.
 const MIN_HEIGHT_FOR_CHARTS: u16 = 14;
-/// The height of the table by type, with and without the rows for connecting and identify.
+/// The height of the "By type" panel, with and without its `connecting` and `identify` rows.
 const FULL_TABLE_HEIGHT: u16 = 10;
 const SHORT_TABLE_HEIGHT: u16 = 8;
 
@@ -158,7 +158,7 @@ fn why_empty(scene: &Scene) -> &'static str {
     }
 }
 
-/// Writes the requests of the node in `scene`, for its page.
+/// Writes the request totals and the latest incoming requests of the node in `scene`, as a section of that node's page.
 pub(crate) fn write_node_requests(page: &mut PageWriter, scene: &Scene) {
     let log = &scene.state.requests;
     for kind in RpcKind::ALL {

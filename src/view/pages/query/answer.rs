@@ -19,7 +19,8 @@ use kadscope_engine::{
 /// The limit on listed peers. No terminal is wide enough for more.
 const MAX_NAMED: usize = 60;
 
-/// Returns one line per fact. The details at the end of the page have whatever does not fit.
+/// Returns one line each for the query's time, failures and holders. Whatever does not fit on these lines can be found
+/// in the details at the end of the page.
 pub(super) fn lines(scene: &Scene, query: &Query, lookup: &Lookup, width: u16) -> Vec<Line<'static>> {
     // The duration, failures and holders of a query that ended unobserved are unknown.
     if query.outcome.unseen {
@@ -41,7 +42,7 @@ fn fact(value: &str, style: Style, explanation: &str) -> Line<'static> {
 
 fn time(scene: &Scene, query: &Query, lookup: &Lookup) -> Line<'static> {
     let mut phases = Vec::new();
-    // The breakdown covers one lookup, and a bootstrap has several.
+    // A breakdown of the time covers only one lookup, so omit it for a query with several, such as a bootstrap.
     if query.lookups.len() == 1
         && let Some(breakdown) = lookup.time_breakdown()
     {
@@ -67,9 +68,9 @@ fn time(scene: &Scene, query: &Query, lookup: &Lookup) -> Line<'static> {
     fact(&text::format_short_duration(elapsed), scene.theme.strong, &explanation)
 }
 
-/// Returns the time from the first store request until the last one completed, or `None` if there was none.
+/// Returns the time from the start of the first store request to the end of the last, or `None` if there were none.
 ///
-/// That can be long before `query_end`, because a paused query needs one more step to end.
+/// The last request can end long before `query_end`, because a paused query needs one more step to finish.
 fn store_time(lookup: &Lookup, query_end: Timestamp) -> Option<Duration> {
     let stores = || lookup.peers.values().filter(|peer| peer.store_started_at.is_some());
     let start = stores().filter_map(|peer| peer.store_started_at).min()?;

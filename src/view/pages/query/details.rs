@@ -24,7 +24,7 @@ use kadscope_engine::{
 
 /// A value is cut off after this many characters, which is a few screens.
 const MAX_VALUE_LENGTH: usize = 4_000;
-/// The limit on providers whose addresses are listed. The page of each peer has them too.
+/// The maximum number of providers whose addresses are listed. The addresses of the others are on their peer pages.
 const MAX_PEERS_WITH_ADDRESSES: usize = 20;
 const MAX_LISTED_FAILURES: usize = 60;
 /// The number of missed peers that are listed by name for each reason.
@@ -120,7 +120,8 @@ fn format_attempts(total: u32, results: &[(u32, &str)]) -> String {
     if breakdown.is_empty() { format!("{total} attempted") } else { format!("{total} attempted: {breakdown}") }
 }
 
-/// Returns the number of hops, and why it is lower than the textbook's logarithm if it is.
+/// Formats the number of hops. If a finished lookup took fewer than the textbook's log2(n) hops for n nodes, the text
+/// also explains why.
 fn format_hops(scene: &Scene, lookup: &Lookup) -> String {
     let hops = lookup.rounds();
     let nodes = scene.state.session.nodes.max(scene.demo.nodes.len());
@@ -180,7 +181,8 @@ fn write_records(page: &mut PageWriter, scene: &Scene, query: &Query) {
     }
 }
 
-/// Lists peers after their number. `unlisted` counts further peers whose IDs were not kept.
+/// Formats the count and the names of `peers`, separated by a colon. `unlisted` is the number of further peers whose
+/// IDs were not kept, which turns the count into a text such as `20 of 25 shown`.
 fn format_peers<'a>(scene: &Scene, peers: impl Iterator<Item = &'a PeerId>, unlisted: usize) -> String {
     let names: Vec<String> = peers.map(|peer| names::full(scene, peer)).collect();
     match (names.len(), unlisted) {
@@ -237,7 +239,8 @@ fn write_failures(page: &mut PageWriter, scene: &Scene, lookup: &Lookup) {
     }
 }
 
-/// Returns the addresses at which a real peer could not be reached, and what is wrong with them.
+/// Returns the text to append to a peer's failure: either that the peer serves another DHT, or its addresses and any
+/// known problem with them. Returns `None` in a demo, or if no address is known.
 fn format_whereabouts(scene: &Scene, queried: &LookupPeer) -> Option<String> {
     let state = scene.state;
     if state.session.is_demo() {

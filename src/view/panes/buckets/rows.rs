@@ -1,4 +1,4 @@
-//! The rows of a routing table, which is this node's or one that a peer has returned.
+//! The rows of a routing table: either this node's own table, or a table read from a peer.
 
 use std::{iter, time::Duration};
 
@@ -18,7 +18,8 @@ use kadscope_engine::{
 const HIGHLIGHT_DURATION: Duration = Duration::from_secs(2);
 /// Buckets with at most this many slots have a blank between their glyphs.
 const MAX_SPACED_SLOTS: usize = 8;
-/// Columns of kad's index and the share of the keyspace, in the details.
+/// The combined width of the two extra columns in the zoomed pane: libp2p-kad's index of each bucket, and the bucket's
+/// share of the keyspace.
 const EXTRA_COLUMNS_WIDTH: usize = 13;
 
 #[derive(Clone, Copy)]
@@ -44,14 +45,17 @@ impl<'a> Table<'a> {
         self.buckets.depth().max(scene.state.short_ids().map_or(1, IdSpace::bits))
     }
 
-    /// Some implementations split their buckets late. A line then follows the first k entries, and takes a slot too.
+    /// Returns the number of slots that a row needs room for, which is usually `k`.
+    ///
+    /// A bucket of a peer's table can have more than `k` entries, because some implementations split their buckets
+    /// late. A `│` is then drawn after the first `k` entries, and takes up one more slot.
     fn capacity(self, k: usize) -> usize {
         let largest = self.buckets.iter().map(|bucket| bucket.entries.len()).max().unwrap_or(0);
         if largest > k && !self.is_own { largest + 1 } else { k }
     }
 }
 
-/// Returns the titles and the rows of a peer's table.
+/// Returns the column titles and one row per bucket for a routing table read from a peer.
 pub(crate) fn remote_lines(scene: &Scene, owner: &Position, buckets: &Buckets, width: u16) -> Vec<Line<'static>> {
     let table = Table { buckets, owner, is_own: false };
     let layout = TableLayout::new(scene, table, width);
@@ -63,7 +67,7 @@ pub(crate) fn remote_lines(scene: &Scene, owner: &Position, buckets: &Buckets, w
 pub(super) struct TableLayout<'a> {
     table: Table<'a>,
     number: usize,
-    /// 0 if the prefixes are left out.
+    /// The width of the prefix column, or 0 if there is no room for that column.
     prefix: usize,
     slots: usize,
     count: usize,
@@ -75,7 +79,8 @@ impl<'a> TableLayout<'a> {
         let depth = table.depth(scene);
         let k = scene.state.session.k;
         let widest = text::width(&bucket_label(scene, 0)).max(text::width(&bucket_label(scene, depth - 1)));
-        // A wider gap keeps a range of distances apart from the bits of the prefix.
+        // With short IDs, the label ends in a range of distances. An extra space separates those digits from the bits
+        // of the prefix.
         let number = widest + usize::from(scene.state.short_ids().is_some());
         let count = format!("{}/{k}+", table.capacity(k)).len();
         // One column each is taken by the selection pointer, and by the blanks before the slots and before the count.
@@ -83,7 +88,8 @@ impl<'a> TableLayout<'a> {
 
         let slots = slots_width(table.capacity(k));
         let prefix = (bits::width(depth) + 1).max("bucket, prefix".len().saturating_sub(number));
-        // With short IDs, the distances already say what a bucket covers, so names matter more than prefixes.
+        // With short IDs, the range of distances already says what a bucket covers, so the prefix column is dropped if
+        // the peers' names need the room.
         let needed = if scene.state.short_ids().is_some() { peers_width(scene, table, room) } else { slots };
         let needed = if table.is_lone(scene) { 0 } else { needed.max(slots) };
         if prefix + needed <= room {
@@ -101,7 +107,7 @@ impl<'a> TableLayout<'a> {
         }
     }
 
-    /// Returns the columns between the selection pointer and the slots.
+    /// Returns the width of everything between the selection pointer and the slots: the bucket's label and prefix.
     fn label_width(&self) -> usize {
         self.number + self.prefix + 1
     }
@@ -123,7 +129,7 @@ impl<'a> TableLayout<'a> {
     }
 }
 
-/// Returns the width of a bucket's peers if each of their names has `name_width` columns at most.
+/// Returns the width needed to list a bucket's peers, as in `● n1 ● n25`, with names shortened to `name_width`.
 fn names_width(scene: &Scene, bucket: &Bucket, name_width: usize) -> usize {
     let names = bucket.entries.iter().map(|entry| Label::short(scene, &entry.peer).fit(name_width));
     names.map(|name| text::width(&name) + text::width("●  ")).sum::<usize>().saturating_sub(1)
@@ -138,7 +144,8 @@ fn name_width(scene: &Scene, bucket: &Bucket, width: usize) -> usize {
 fn shows_names(scene: &Scene, table: Table, bucket: &Bucket, width: usize) -> bool {
     let fits =
         |bucket: &Bucket| bucket.entries.len() * text::width("● n1") <= width && names_width(scene, bucket, 0) <= width;
-    // Beside a few names, a small bucket that is full would look like the emptier one.
+    // With a small k, either all buckets show names or none does. Otherwise, a full bucket drawn as bare glyphs would
+    // look emptier than a bucket with a few named peers.
     if scene.state.session.k <= MAX_SPACED_SLOTS { table.buckets.iter().all(fits) } else { fits(bucket) }
 }
 
@@ -154,7 +161,9 @@ fn slots_width(k: usize) -> usize {
     if k <= MAX_SPACED_SLOTS { 2 * k.max(1) - 1 } else { k }
 }
 
-/// With short IDs, a bucket also shows its distances, because most courses number the buckets from the other end.
+/// Returns the label of a bucket: `#0`, or with short IDs `#0: 8–15`.
+///
+/// The range of distances avoids confusion, because most courses number the buckets from the other end.
 fn bucket_label(scene: &Scene, cpl: u16) -> String {
     match scene.state.short_ids() {
         Some(ids) => format!("#{cpl}: {}", bits::format_bucket_distances(ids, cpl)),
@@ -199,8 +208,11 @@ pub(super) fn bucket_line(scene: &Scene, layout: &TableLayout, cpl: u16) -> Line
     line
 }
 
-/// Returns this node's own prefix, from which the prefixes of all buckets follow. The row also stands for the
-/// buckets below the last one that is listed.
+/// Returns the table's last row, `@ you`, with the leading bits of this node's position. The prefixes of all buckets
+/// derive from these bits.
+///
+/// The row also represents the unlisted buckets closest to this node, so it gets the `◆` if the key falls into one of
+/// those buckets.
 pub(super) fn own_line(scene: &Scene, layout: &TableLayout, width: u16) -> Line<'static> {
     let Scene { state, theme, .. } = *scene;
     let indent = if layout.prefix > 0 { layout.number + 2 } else { 1 };
@@ -265,9 +277,10 @@ fn slots(scene: &Scene, table: Table, bucket: Option<&Bucket>, cpl: u16, width: 
     fit_slots(scene, &glyphs, state.session.k, width)
 }
 
-/// Returns `width` columns for a bucket with `capacity` slots, of which the first hold `glyphs`.
+/// Lays out a bucket's `capacity` slots in exactly `width` columns: first `glyphs`, then a `·` for each free slot.
 ///
-/// A glyph always stands for one peer. If the slots do not fit, the free ones are left out, and then the last peers.
+/// If the slots do not all fit, the free slots are omitted first, and then the last peers are replaced by `…`. The row
+/// is never scaled down, so that a glyph always represents a single peer.
 fn fit_slots(scene: &Scene, glyphs: &[Span<'static>], capacity: usize, width: usize) -> Vec<Span<'static>> {
     let free = Span::styled("·", scene.theme.frame);
     let capacity = capacity.max(glyphs.len()).max(1);

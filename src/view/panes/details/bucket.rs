@@ -1,4 +1,4 @@
-//! The explanation of a bucket: what it will do next, its peers as a queue, and its history.
+//! The explanation of a bucket: how it would treat a new peer, its current peers drawn as a queue, and its history.
 
 use std::time::Duration;
 
@@ -30,7 +30,7 @@ use kadscope_engine::{
 const MAX_HISTORY_ROWS: usize = 8;
 /// Changes of the same kind share a row of the history if they happened within this time.
 const MERGE_WINDOW: Duration = Duration::from_secs(5);
-/// Longer lists of peers are only counted.
+/// The maximum number of peers to list by name. A longer list is replaced by a count, such as `4 peers`.
 const MAX_NAMED: usize = 3;
 
 pub(super) fn detail(scene: &Scene, cpl: u16, width: u16) -> Detail {
@@ -118,7 +118,9 @@ fn answer(scene: &Scene, cpl: u16, bucket: Option<&Bucket>) -> Answer {
     }
 }
 
-/// Says why failed peers keep their slots, except for one that is about to be evicted.
+/// Explains why unreachable peers are still in a bucket, or returns `None` if there are no such peers.
+///
+/// If a pending peer is waiting for the first entry's slot, that entry is ignored, because it is about to be evicted.
 fn explain_failed_peers(scene: &Scene, bucket: &Bucket) -> Option<String> {
     let state = scene.state;
     let staying = bucket.entries.iter().skip(bucket.pending.into());
@@ -189,7 +191,8 @@ fn write_history(page: &mut PageWriter, scene: &Scene, cpl: u16) {
     }
 }
 
-/// Returns a word for what happened, and the peers with the reason.
+/// Returns the two parts of a history row: what happened, such as `added`, and to which peers and why, such as
+/// `n3, n7: dialed by this node`.
 fn describe_group(scene: &Scene, group: &ChangeGroup) -> (Span<'static>, String) {
     let theme = scene.theme;
     let peers = format_peers(scene, &group.peers);

@@ -76,7 +76,8 @@ fn why_added(scene: &Scene, id: &PeerId, latest: Option<&(Timestamp, RoutingChan
     format!("It was added {}{reason}.", text::format_ago(*at, scene.now))
 }
 
-/// Returns a further sentence if a pending peer is about to take the peer's slot.
+/// Returns a sentence to append if a pending peer is about to evict the peer `id`, such as "n65 takes its slot in 6 s
+/// unless it reconnects."
 fn describe_threat(scene: &Scene, id: &PeerId, cpl: u16) -> Option<String> {
     let oldest = scene.state.buckets.get(cpl)?.entries.first()?;
     if oldest.peer != *id {
@@ -136,12 +137,13 @@ fn why_left_out(scene: &Scene, id: &PeerId, at: Timestamp, change: &RoutingChang
         }
         (Change::Removed, _) => format!("It was removed {ago}."),
         (Change::Pending, _) => format!("It became pending for the full bucket #{cpl} {ago}, and has not got a slot."),
-        // The report of the whole table lags behind that of a single change.
+        // The node reports each change before it reports the updated table, so a new entry can be missing briefly.
         _ => format!("It was added to bucket #{cpl} {ago}, but the latest report of the table does not list it."),
     }
 }
 
-/// Returns the most likely reason why a peer that no retained change mentions is not in the table.
+/// Returns the most likely reason why a peer is not in the routing table. This is the fallback for when the log of
+/// routing changes does not mention the peer.
 fn infer_reason(scene: &Scene, peer: Option<&Peer>, cpl: u16) -> String {
     let state = scene.state;
     let Some(peer) = peer else {

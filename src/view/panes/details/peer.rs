@@ -32,9 +32,9 @@ use kadscope_engine::{
 
 const MAX_LISTED_ADDRESSES: usize = 3;
 const MAX_LISTED_REQUESTS: usize = 12;
-/// The ping chart covers two minutes.
+/// The width of the ping chart. At five seconds per column, the chart covers two minutes.
 pub(crate) const PING_CHART_WIDTH: usize = 24;
-/// A narrower chart would only repeat the last ping.
+/// The minimum width at which the ping chart is drawn. A narrower chart would only repeat the last ping.
 const MIN_PING_CHART_WIDTH: usize = 3;
 
 pub(super) fn detail(scene: &Scene, peer: &Peer, width: u16) -> Detail {
@@ -112,7 +112,7 @@ fn write_connection(page: &mut PageWriter, scene: &Scene, peer: &Peer) {
 
     if let Some(rtt) = peer.current_rtt() {
         let mut ping = Line::from(Span::raw(format!("{:<7}", text::format_short_duration(rtt))));
-        // The chart starts with the first ping that it can show.
+        // Trim the empty columns before the oldest ping in the chart's period.
         let measured = peer.rtt_history.recent(now, PING_CHART_WIDTH).skip_while(Option::is_none).count();
         let columns = page.value_width().saturating_sub(ping.width() + " max 999 ms".len()).min(measured);
         if columns >= MIN_PING_CHART_WIDTH {

@@ -1,11 +1,12 @@
 //! A bucket drawn as a queue, from the least to the most recently connected peer.
 //!
 //! ```text
-//! least recently connected   most recently     pending
+//! least recently connected   most recently   pending
 //! ╭────────╮╭────────╮╭────────╮╭────────╮   ╭╌╌╌╌╌╌╌╌╮
 //! │ × n88  ││ × n154 ││ ● n25  ││ ● n193 │ ← ╎ ● n65  ╎
+//! │        ││        ││ 12 ms  ││ 31 ms  │   ╎ 18 ms  ╎
 //! ╰─┬──────╯╰────────╯╰────────╯╰────────╯   ╰╌╌╌╌╌╌╌╌╯
-//!   ╰─ n88 is evicted in 6 s unless it reconnects ━━━━────
+//!   ╰ n88 is evicted in 6 s unless it reconnects  ━━━━────
 //! ```
 
 use ratatui::{
@@ -33,7 +34,8 @@ const ARROW: &str = " ← ";
 const MAX_GAUGE_WIDTH: usize = 20;
 const MIN_GAUGE_WIDTH: usize = 6;
 
-/// Returns ` in 6 s`, or nothing if the deadline of a pending peer is not known.
+/// Formats the time until a pending peer takes its slot, with a leading space: ` in 6 s` or ` now`. Returns an empty
+/// string if the deadline is not known.
 pub(super) fn format_time_left(scene: &Scene, pending: &PendingPeer) -> String {
     match pending.deadline.map(|deadline| deadline.since(scene.now).as_millis().div_ceil(1_000)) {
         None => String::new(),
@@ -57,7 +59,7 @@ pub(super) struct Queue<'a> {
     pending: Option<&'a PendingPeer>,
     slot_count: usize,
     width: usize,
-    /// The width of the widest glyph and name.
+    /// The width of the widest label in a slot: a peer's glyph and name, or [`FREE_SLOT`].
     name_width: usize,
 }
 
@@ -72,7 +74,7 @@ impl<'a> Queue<'a> {
             entries,
             has_pending: bucket.is_some_and(|bucket| bucket.pending),
             pending,
-            // A recording can claim any k.
+            // Limit the slots to the width, because a recording can specify an arbitrarily large k.
             slot_count: scene.state.session.k.min(width).max(entries.len()).max(1),
             width,
             name_width: peers.map(|peer| 2 + names::id(scene, peer).len()).fold(text::width(FREE_SLOT), usize::max),
@@ -84,7 +86,7 @@ impl<'a> Queue<'a> {
         if card_width >= self.name_width + 2 { self.cards(card_width) } else { self.strip() }
     }
 
-    /// Draws one box per slot, with the peer's name inside.
+    /// Draws the queue as one box, or *card*, per slot, with the peer's name inside.
     fn cards(&self, card_width: usize) -> Vec<Line<'static>> {
         let theme = self.scene.theme;
         let inner = card_width - 2;
@@ -135,7 +137,8 @@ impl<'a> Queue<'a> {
     fn card_contents(&self, peer: &PeerId, width: usize) -> [Line<'static>; 2] {
         let label = StatusLabel::for_peer(self.scene, peer);
         let rtt = self.scene.state.peers.get(peer).and_then(Peer::current_rtt);
-        // The legend explains the glyph if its word does not fit.
+        // The second line shows the ping of a connected peer, or else the status as a word. If that word does not fit,
+        // the legend still explains the status glyph.
         let note = if label.is_connected() {
             rtt.map(text::format_short_duration).unwrap_or_default()
         } else if label.word.len() < width {
@@ -205,7 +208,8 @@ impl<'a> Queue<'a> {
         lines
     }
 
-    /// Labels both ends of the queue, which is `queue_width` columns wide, and the pending peer.
+    /// Returns the line above the queue, which labels both ends of the queue and the pending peer. `queue_width`
+    /// excludes the pending peer.
     fn captions(&self, queue_width: usize) -> Line<'static> {
         let theme = self.scene.theme;
         let wordings = [("least recently connected", "most recently"), ("least recent", "most recent"), ("oldest", "")];
@@ -219,7 +223,8 @@ impl<'a> Queue<'a> {
         captions
     }
 
-    /// Returns what will happen to the first peer, below a line that starts in column `stem`.
+    /// Returns the lines that count down to the first peer's eviction, or no lines if no peer is pending. They start
+    /// with a `╰` in column `stem`, which points up at the first peer's slot.
     fn countdown(&self, stem: usize) -> Vec<Line<'static>> {
         let theme = self.scene.theme;
         if !self.has_pending {

@@ -1,4 +1,5 @@
-//! The Network pane outside of a demo network: the last crawl with its progress, or else the peers that this node knows.
+//! The Network pane outside a demo network. It shows the last crawl and its progress or, if there has been no crawl,
+//! the peers that this node knows.
 
 use ratatui::{layout::Rect, style::Style, text::Line, widgets::LineGauge};
 

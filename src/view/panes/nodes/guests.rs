@@ -14,11 +14,11 @@ use kadscope_engine::{
 
 /// Guests take at most a third of the pane, since the demo nodes matter more.
 const HEIGHT_DIVISOR: u16 = 3;
-/// Guests are not shown if the inside of the pane is lower than this.
+/// The minimum height inside the pane at which guests are listed.
 const MIN_PANE_HEIGHT: u16 = 9;
 
-/// Returns one line per guest, reachable ones first, and the newest first among them. If not all fit, the last line
-/// gives the number of the others.
+/// Returns one line per guest: reachable guests before unreachable ones, and newest first within each group. If some
+/// guests do not fit, a last line says how many were omitted.
 pub(super) fn lines(scene: &Scene, width: usize, height: u16) -> Vec<Line<'static>> {
     if height < MIN_PANE_HEIGHT {
         return Vec::new();
@@ -38,7 +38,7 @@ pub(super) fn lines(scene: &Scene, width: usize, height: u16) -> Vec<Line<'stati
 }
 
 fn guest_line(scene: &Scene, peer: &PeerId, guest: &Guest, width: usize) -> Line<'static> {
-    // Recordings contain the agents of peers, but not those of guests.
+    // A recording does not include a guest's agent, so fall back to what this node knows about the guest as a peer.
     let peer_agent = scene.state.peers.get(peer).and_then(|peer| peer.agent.as_deref());
     let agent = guest.agent.as_deref().or(peer_agent);
 

@@ -1,6 +1,7 @@
-//! The Queries pane of a network of up to three nodes, in a window that is slightly too short for the usual map.
+//! A compact layout of the Queries pane for networks of up to three nodes. It is used when the window is slightly too
+//! short for the regular map below the lookup.
 //!
-//! The lists, the lookup and the map each get the fewest rows that show every node. That fits a window of 120×30.
+//! The lists, the lookup and the map get just enough rows to show every node, so all three fit in a 120×30 window.
 
 use ratatui::{layout::Rect, text::Span};
 
@@ -24,19 +25,22 @@ use kadscope_engine::{dht::Kind, state::Query};
 const MAX_PEERS: usize = 2;
 /// The rows that the queries and the incoming requests share.
 const LIST_ROWS: u16 = 4;
-/// The rows above the map. After the lists come a divider, two lines of text, the column titles, three nodes and the key.
+/// The rows above the map: the lists, a divider, and the lookup, which has two lines of text, the column titles, three
+/// nodes and the key.
 const TOP_HEIGHT: u16 = LIST_ROWS + 8;
-/// The rows of the map: a divider, up to four forks, the nodes' marks, their claimed names and their IDs.
+/// The rows of the map: a divider, up to four levels of branches, and one row each for the nodes' glyphs, claimed names
+/// and IDs.
 const MAP_HEIGHT: u16 = 8;
-/// In a narrower pane, two lines cannot hold both the result of a lookup and the cause of a delay.
+/// The minimum width for this layout. In a narrower pane, the lookup's two lines of text cannot hold both its result
+/// and the cause of a delay.
 const MIN_WIDTH: u16 = 66;
 
-/// Returns whether the map fits without hiding a peer or a running query. It also gives way while the user browses the
-/// queries.
+/// Returns whether the compact layout can be used without hiding a peer or a running query. It is never used while the
+/// user browses the queries, because their list then gets more rows.
 pub(super) fn fits(scene: &Scene, area: Rect, window: Rect, query: &Query) -> bool {
     let Scene { state, demo, .. } = *scene;
     let usual_height = areas::usual_body_height(window).saturating_sub(FRAME_HEIGHT);
-    // A long result in the Command pane may take one row, which only the deepest trees need.
+    // Tolerate the loss of one row to a long result in the Command pane. Only the deepest maps need all their rows.
     let height = usual_height.min(area.height + 1);
     let has_room = height >= TOP_HEIGHT + MAP_HEIGHT && area.width >= MIN_WIDTH;
 

@@ -1,4 +1,4 @@
-//! A lesson's figure of the demo nodes that hold a value or ought to, and of the time that each copy has left.
+//! A lesson figure that lists the demo nodes that hold a value or should hold it, and shows when each copy expires.
 //!
 //! ```text
 //! node  rank  copy       expires in
@@ -142,7 +142,7 @@ fn columns<'a>(scene: &'a Scene<'a>, key: &'a Key) -> Columns<'a, NodeRow> {
         .hide_first(&["role", "rank", "expires in", "copy"])
 }
 
-/// Returns a remaining time, and a gauge of the share of a copy's lifetime that it is.
+/// Returns the time until a copy expires, followed by a gauge that shows this time as a fraction of the record TTL.
 fn countdown(scene: &Scene, remaining: Duration, width: usize) -> Line<'static> {
     let gauge_width = width.saturating_sub(TIME_WIDTH);
     let fraction = remaining.as_secs_f64() / scene.state.session.record_ttl.as_secs_f64().max(1.0);

@@ -31,14 +31,15 @@ use kadscope_engine::{
 
 const HASH_TITLE: &str = "hash";
 const MAX_BAR_WIDTH: usize = 30;
-/// The hashes show this many bits more than it takes to number all nodes, which is enough for the closest node.
+/// The number of hash bits to show beyond log2 of the network's size. The closest node shares about log2(size) bits
+/// with the key, so a few more bits are usually enough to show where the two differ.
 const EXTRA_BITS: u16 = 3;
 
-/// The key, or the closest node that a lookup had reached after some hops.
+/// A row of the figure: the key, this node at the start, or the closest peer that responded within a number of hops.
 struct HopRow {
     label: String,
     position: Position,
-    /// This is `None` for the key.
+    /// How close the row's node is to the key, or `None` in the row of the key itself.
     progress: Option<Progress>,
 }
 
@@ -46,7 +47,7 @@ struct HopRow {
 struct Progress {
     node: PeerId,
     shared_bits: u16,
-    /// The number of running nodes that share at least as many bits with the key.
+    /// The number of running nodes that share at least `shared_bits` leading bits with the key.
     candidates: usize,
 }
 
@@ -56,7 +57,7 @@ pub(super) fn detail(scene: &Scene, query: &Query, width: u16) -> Option<Detail>
     let columns = columns(scene);
     let mut page = PageWriter::compact(scene, width);
     let titles = columns.titles(width, scene.theme.quiet);
-    // The key's row has nothing but its hash, for which a narrow figure has no room.
+    // The key's row shows only a hash, so omit that row if the figure is too narrow for the hash column.
     let has_hashes = titles.spans.iter().any(|span| span.content == HASH_TITLE);
     page.line(titles);
     page.lines
@@ -85,7 +86,7 @@ fn rows(scene: &Scene, lookup: &Lookup) -> Vec<HopRow> {
         HopRow { label: "◆ key".to_owned(), position: lookup.target, progress: None },
         node_row("start".to_owned(), scene.state.session.peer),
     ];
-    // A hop gets its row with its first response, or else when the lookup ends.
+    // A hop's row appears with the first response in that hop. A hop without responses appears when the lookup ends.
     let responded_hops = responders().map(|peer| peer.depth.saturating_add(1)).max().unwrap_or(0);
     let hop_count = if lookup.ended.is_some() { lookup.rounds() } else { responded_hops };
     for hop in 1..=hop_count {

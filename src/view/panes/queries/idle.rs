@@ -35,11 +35,13 @@ use kadscope_engine::{
     state::demo::LifecycleState,
 };
 
-/// In a demo network up to this size, every node may know all others, so that lookups have only one hop.
+/// The largest demo network that is checked for a full mesh, in which every node knows all the others. Lookups in a
+/// full mesh take only one hop, so the hint suggests a larger network or a smaller k.
 const MAX_FULL_MESH_SIZE: usize = 64;
-/// With buckets this small, the user has already chosen to keep the tables incomplete.
+/// The largest k for which the hint about a full mesh is omitted, because the user has already chosen small buckets.
 const SMALL_K: usize = 4;
-/// Copies that last longer than this do not visibly age, so a lesson shows them on the map instead of counting down.
+/// The longest record TTL for which a lesson shows a countdown for each copy. With a longer TTL, the countdown would
+/// barely move, so the lesson shows the copies on the map instead.
 const MAX_SHOWN_TTL: Duration = Duration::from_secs(3_600);
 
 pub(super) const OWN_TREE_TITLE: &str = "your tree";
@@ -76,7 +78,7 @@ fn hint_lines(scene: &Scene, width: usize, max_lines: usize) -> Vec<Line<'static
     line::wrap(&hint.spans(scene, Style::new()), width, max_lines)
 }
 
-/// Returns what the user can do first.
+/// Returns the hint above the map, which suggests a first command or explains why there are no queries.
 fn hint(scene: &Scene) -> Prose {
     let Scene { state, ui, .. } = *scene;
     let hint = if ui.is_replay() {
@@ -125,7 +127,7 @@ fn is_full_mesh(scene: &Scene) -> bool {
         && demo.running_nodes().all(|(_, node)| node.table_size >= others)
 }
 
-/// What a caption of a script shows in place of the queries.
+/// A figure that a script's caption requests. It replaces the contents of the Queries pane.
 pub(crate) enum LessonFigure {
     Keyspace(SortTarget),
     Xor,
@@ -148,7 +150,7 @@ impl LessonFigure {
             Spotlight::Keyspace if demo.exists() && map::fits(area) => Some(Self::Keyspace(record?.into())),
             Spotlight::Xor => Some(Self::Xor),
             Spotlight::Map if map::fits(area) => Some(Self::Map),
-            // This would give away the answer to most quizzes.
+            // Hide the bucket during a quiz, because its details would give away most answers.
             Spotlight::Bucket(cpl) if !scene.hides.details => Some(Self::Bucket(cpl)),
             Spotlight::Copies if demo.exists() => {
                 let record = record?;
@@ -166,7 +168,8 @@ impl LessonFigure {
         }
     }
 
-    /// Returns whether the figure has a height of its own, whereas the others fill any area.
+    /// Returns whether the figure consists of lines of text that determine its height. The other figures adapt to the
+    /// area that they are given.
     pub(crate) fn is_text(&self) -> bool {
         matches!(self, Self::Bucket(_) | Self::Countdown(_) | Self::Hops(_))
     }
@@ -199,7 +202,8 @@ impl LessonFigure {
     }
 }
 
-/// Draws a detail as a figure, which cannot be scrolled. Returns its legend.
+/// Draws a [`Detail`] as a figure, and returns its legend. A figure cannot be scrolled, so if the area is too short,
+/// the blank lines are dropped first, and then the last lines.
 fn draw_detail(canvas: &mut Canvas, area: Rect, scene: &Scene, detail: Detail) -> Legend {
     let Detail { title, mut lines, legend } = detail;
     if !title.is_empty() {
@@ -218,7 +222,8 @@ fn draw_detail(canvas: &mut Canvas, area: Rect, scene: &Scene, detail: Detail) -
     legend
 }
 
-/// Works out the distance to every other node, closest first, in as many columns as it takes.
+/// Draws the XOR calculation of the distance from this node to every other demo node, closest first. A long list
+/// continues in further columns, as far as they fit.
 fn draw_distance_table(canvas: &mut Canvas, area: Rect, scene: &Scene, ids: IdSpace) {
     const COLUMN_GAP: usize = 3;
 
@@ -251,7 +256,8 @@ fn draw_distance_table(canvas: &mut Canvas, area: Rect, scene: &Scene, ids: IdSp
     }
 }
 
-/// Works out the distance to the closest peer in the routing table, and to some in other buckets.
+/// Draws worked examples of the XOR distance from this node to one peer each in the closest, the middle and the
+/// farthest occupied bucket. With short IDs, this draws the distances to all nodes instead.
 fn draw_xor_examples(canvas: &mut Canvas, area: Rect, scene: &Scene) {
     let Scene { state, theme, .. } = *scene;
     if let Some(ids) = scene.demo.ids {

@@ -1,4 +1,4 @@
-//! What other peers have just done at this node, as rows in the Queries pane.
+//! Recent activity of peers, as rows in the Queries pane: their requests, joins, departures and handovers of values.
 //!
 //! `FIND_NODE` requests are routine, so they are only counted in the pane's title.
 
@@ -35,14 +35,15 @@ use kadscope_engine::{
 
 /// How long a request stays in the list.
 const LISTED_FOR: Duration = Duration::from_secs(120);
-/// How long its row, and its sender in the Peers pane, are highlighted.
+/// How long a new request's row is highlighted, along with its sender in the Peers pane.
 const HIGHLIGHTED_FOR: Duration = Duration::from_secs(3);
-/// With more than [`MAX_CALM_REQUESTS`] in this time, rows would change too fast to be read, and a rate replaces them.
+/// If more than [`MAX_CALM_REQUESTS`] requests arrive within this period, the list would change too fast to read, so a
+/// single row with the request rate replaces it.
 const BUSY_PERIOD: Duration = Duration::from_secs(10);
 const MAX_CALM_REQUESTS: usize = 12;
 const MAX_TEXT_WIDTH: usize = 24;
 
-/// Returns the requests other than `FIND_NODE` that arrived within some time, newest first.
+/// Returns the incoming requests that are more recent than `within`, newest first, except for `FIND_NODE` requests.
 fn recent<'a>(scene: &Scene<'a>, within: Duration) -> impl Iterator<Item = &'a ReceivedRequest> {
     let now = scene.now;
     let requests = scene.state.requests.newest_first().take_while(move |request| now.since(request.at) < within);
@@ -63,9 +64,10 @@ pub(crate) fn recent_senders(scene: &Scene) -> Vec<PeerId> {
     if is_busy(scene) { Vec::new() } else { recent(scene, HIGHLIGHTED_FOR).map(|request| request.peer).collect() }
 }
 
-/// Returns the number of rows that would list everything in a pane of this size.
+/// Returns the number of rows needed to list all recent activity: 1 if only the request rate is shown, and 0 if the
+/// list is hidden or `area` is too short.
 pub(super) fn count(scene: &Scene, area: Rect) -> u16 {
-    // A script is about this node's own queries.
+    // A script hides incoming requests, because its captions are about this node's own queries.
     if scene.hides.incoming_requests || area.height < 8 {
         0
     } else if is_busy(scene) {
@@ -173,9 +175,13 @@ fn describe(scene: &Scene, request: &ReceivedRequest) -> String {
     }
 }
 
-/// Returns the value that a request stored, unless a later one has replaced it. Requests do not keep their values.
+/// Returns a preview of the value that a `PUT_VALUE` request stored.
+///
+/// The request log does not keep values, so this reads the store, and returns `None` if the record has since been
+/// overwritten or removed.
 fn stored_value(scene: &Scene, request: &ReceivedRequest, key: &Key) -> Option<String> {
-    /// The store reports a record just before or after the request that brought it.
+    /// How much later than a request a record may arrive and still be attributed to that request. The two are reported
+    /// separately, in either order.
     const MAX_SKEW: Duration = Duration::from_millis(100);
 
     let record = scene.state.records.find(&RecordIdentity::new(key.clone(), None))?;
@@ -187,7 +193,8 @@ fn stored_value(scene: &Scene, request: &ReceivedRequest, key: &Key) -> Option<S
     Some(text::escape(&preview_value_with_limit(value, MAX_TEXT_WIDTH)).into_owned())
 }
 
-/// Returns the rate of incoming requests during the last two intervals of the charts, in all and by kind.
+/// Returns a row with the incoming requests per second, in total and by kind. The rates are averaged over the current
+/// and the previous [`SAMPLE_INTERVAL`].
 fn rate_line(scene: &Scene) -> Line<'static> {
     let Scene { state, theme, now, .. } = *scene;
     let mut counts = [0_u32; RpcKind::ALL.len()];

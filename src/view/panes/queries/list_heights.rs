@@ -6,11 +6,13 @@ use super::{incoming, is_browsed, is_narrated};
 use crate::view::{Scene, diagrams::lookup, widgets::canvas::to_u16};
 use kadscope_engine::state::Query;
 
-/// The queries usually get one line in this many, and at most one in [`MIN_LINES_PER_QUERY`].
+/// The list of queries usually gets the pane's height divided by this number. If the user browses the list or many
+/// queries are running, it can grow to the height divided by [`MIN_LINES_PER_QUERY`].
 const USUAL_LINES_PER_QUERY: u16 = 8;
 const MIN_LINES_PER_QUERY: u16 = 3;
 const USUAL_INCOMING_HEIGHT: u16 = 3;
-/// In a lower area, a lookup takes one of those lines.
+/// The minimum height at which the incoming requests get all of [`USUAL_INCOMING_HEIGHT`]. In a shorter area, they give
+/// up one line to the lookup.
 const MIN_HEIGHT_FOR_USUAL_INCOMING: u16 = 20;
 const DIVIDER_HEIGHT: u16 = 1;
 const HEADLINE_HEIGHT: u16 = 1;
@@ -61,7 +63,8 @@ impl ListHeights {
         heights
     }
 
-    /// In a small network, the peers of the lookup come before all requests but one.
+    /// Returns the maximum number of lines that the incoming requests may take from the lookup. In a small network, the
+    /// list shrinks to as little as one line, so that the lookup can show all of its peers.
     fn incoming_limit(&self, scene: &Scene, area: Rect, peer_count: usize) -> u16 {
         let usual = USUAL_INCOMING_HEIGHT - u16::from(area.height < MIN_HEIGHT_FOR_USUAL_INCOMING);
         if scene.small_network_size().is_some() {
@@ -71,12 +74,12 @@ impl ListHeights {
         }
     }
 
-    /// Returns the lines that neither the lists nor a lookup of this height need.
+    /// Returns the lines of `area` that are left after both lists, the divider, and a lookup of `lookup_height` lines.
     fn spare(&self, area: Rect, lookup_height: u16) -> u16 {
         area.height.saturating_sub(self.queries + self.incoming + DIVIDER_HEIGHT).saturating_sub(lookup_height)
     }
 
-    /// Gives each list half of the spare lines, and those that the other cannot fill.
+    /// Splits `spare` lines evenly between the two lists. If one list cannot fill its half, the other gets the rest.
     fn share(&mut self, spare: u16, query_count: u16) {
         let more_queries = (query_count - self.queries).min(spare - self.hidden_incoming.min(spare / 2));
         self.queries += more_queries;

@@ -1,4 +1,4 @@
-//! Tells the user of a node without peers how to get some.
+//! Advice on how to find peers, shown while this node has none.
 
 use ratatui::{
     style::Style,

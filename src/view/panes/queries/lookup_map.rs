@@ -1,4 +1,4 @@
-//! The map below the lookup where there is room for both.
+//! Places the map below the lookup if the Queries pane has room for both.
 
 use ratatui::layout::{Margin, Rect};
 
@@ -19,28 +19,32 @@ use crate::{
 };
 use kadscope_engine::{dht::Kind, state::Query};
 
-/// The heights of the map, including the divider above it.
+/// The minimum and maximum height of the map, including the divider above it.
 const MIN_HEIGHT: u16 = 17;
 const MAX_HEIGHT: u16 = 22;
 /// The lines for the list of queries.
 const LIST_HEIGHT: u16 = 2;
-/// The most lines of a window that are usually outside the pane.
+/// The lines of the window to set aside for everything around the pane's contents, such as the header, the console and
+/// the footer. They usually need no more than this.
 const CHROME_HEIGHT: u16 = 13;
-/// A long result or caption may take this many lines from the map without making it disappear.
+/// The lines that a long command result or caption may take from the map before the map is hidden.
 const SQUEEZE_HEIGHT: u16 = 4;
-/// About how many bits a lookup gains with each hop.
+/// Roughly how many bits each hop of a lookup adds to the prefix shared with the key.
 const BITS_PER_HOP: usize = 3;
 const MIN_USUAL_HOPS: usize = 3;
 
-/// The lines of a small network's map, apart from one for each level of its tree.
+/// The fixed part of the map's height in a small network. Each level of branches adds one more line.
 const SMALL_MAP_OVERHEAD: u16 = 8;
-/// The most lines that a small network has a use for beyond those that it needs.
+/// The maximum number of extra lines that the lookup and the map of a small network share, beyond their minimum
+/// heights.
 const MAX_SPARE_HEIGHT: u16 = 6;
 
-/// How the inside of the pane is shared. That depends on the network and the window, but on no query.
+/// How the height inside the pane is divided between the lookup and the map.
+///
+/// The division depends only on the network and the window, so the map does not move from one query to the next.
 struct Division {
     lookup: u16,
-    /// Further lines would stay blank.
+    /// The height that the lists, the lookup and the map can fill together. Any further lines would stay blank.
     total: u16,
 }
 
@@ -48,7 +52,8 @@ fn divide(scene: &Scene, area: Rect, window: Rect) -> Option<Division> {
     if scene.hides.map_below_lookup || !map::fits(padded(area)) {
         return None;
     }
-    // Captions differ in height, so a tight fit would come and go with them.
+    // A small network gets a tighter layout, but not while a caption is shown. Captions differ in height, so a map that
+    // barely fits would appear and disappear from one caption to the next.
     if let Some(nodes) = scene.small_network_size()
         && !scene.hides.previews
     {
@@ -66,12 +71,14 @@ fn divide(scene: &Scene, area: Rect, window: Rect) -> Option<Division> {
     (room.saturating_sub(needed) >= MIN_HEIGHT).then_some(Division { lookup, total: area.height })
 }
 
-/// Returns the lines of `area` that are not for the map.
+/// Returns the height of the part of `area` above the map, which holds the lists and the lookup. If there is no room
+/// for the map, this is the whole height.
 pub(super) fn lookup_height(scene: &Scene, area: Rect, window: Rect) -> u16 {
     divide(scene, area, window).map_or(area.height, |division| division.lookup)
 }
 
-/// Returns how much of its outer height a pane can fill, if it has room for the map.
+/// Returns the height, including the frame, that the Queries pane can fill with a lookup and the map. Returns `None` if
+/// `pane` has no room for the map.
 pub(in crate::view::panes) fn height_with_map(scene: &Scene, pane: Rect, window: Rect) -> Option<u16> {
     divide(scene, pane.inner(Margin::new(1, 1)), window).map(|division| division.total + FRAME_HEIGHT)
 }
@@ -82,11 +89,12 @@ fn usual_peer_count(scene: &Scene) -> usize {
     let bits = demo.nodes.len().max(1).ilog2() as usize;
     let hops = bits.div_ceil(BITS_PER_HOP).max(MIN_USUAL_HOPS);
     let count = state.session.k.saturating_add(state.session.alpha.saturating_mul(hops));
-    // The number of peers that a real node knows would change with every lookup.
+    // Only a demo has a known size to cap the estimate with. Elsewhere, the number of known peers changes with every
+    // lookup, so using it would make the layout jump.
     if demo.exists() { count.min(demo.nodes.len()) } else { count }
 }
 
-/// Draws a divider with the legend of the lookup above it, and the map of a query. Returns the legend of the map.
+/// Draws a divider that carries `lookup_legend`, and below the divider the map for `query`. Returns the map's legend.
 pub(super) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene, query: &Query, lookup_legend: &Legend) -> Legend {
     let (divider, rest) = split_top(area, 1);
     lookup_legend.register(canvas, area);

@@ -13,7 +13,7 @@ use crate::{
 };
 use kadscope_engine::{dht::Cause, dht::QueryId, state::Query};
 
-/// The queries that fit into a list, and the numbers of those that do not.
+/// The queries that fit in a list, and counts of the hidden queries.
 pub(super) struct VisibleQueries<'a> {
     pub(super) queries: Vec<&'a Query>,
     pub(super) overflow: Overflow,
@@ -21,8 +21,10 @@ pub(super) struct VisibleQueries<'a> {
 }
 
 impl<'a> VisibleQueries<'a> {
-    /// Fills `height` lines, first with the `pinned` query, then with the running ones, and last with the finished
-    /// ones around the pinned one. `height_of` returns the lines that a query takes.
+    /// Chooses the queries to show in `height` lines. The `pinned` query has priority, followed by the running queries,
+    /// and then by the finished queries nearest to the pinned query in the list.
+    ///
+    /// `height_of` returns the number of lines that a query takes.
     pub(super) fn new(
         scene: &Scene<'a>,
         pinned: Option<QueryId>,
@@ -49,7 +51,8 @@ impl<'a> VisibleQueries<'a> {
         let remaining = if hidden_running > 0 { reserved } else { height.saturating_sub(used) };
         let finished_count = finished.len();
         if !frame::has_focus(scene, Pane::Queries) {
-            // Routine queries get only the lines that the others leave.
+            // Background queries that found no problem are routine. List them only if lines are left over after all
+            // other finished queries.
             let is_routine = |query: &Query| {
                 is_background(query)
                     && Some(query.id) != pinned

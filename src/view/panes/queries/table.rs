@@ -55,7 +55,7 @@ pub(super) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene) -> Overflow {
     let result_width = columns.width("result", area);
     let followed = ui.followed_query(state).map(|query| query.id);
     let wrap_result = |query: &Query| {
-        // Only one result takes as many lines as it needs.
+        // If a query is being followed, only its result is shown in full, and every other result is cut to one line.
         let max_lines = if followed.is_none_or(|id| id == query.id) { usize::MAX } else { 1 };
         text::wrap_limited(&labeled_outcome(scene, query), result_width, max_lines)
     };

@@ -16,11 +16,11 @@ use kadscope_engine::{
     },
 };
 
-/// With more peers, a grid of names replaces the rows.
+/// The maximum number of peers that get a row each. More peers are shown as a grid of names.
 const MAX_ROWS: usize = 8;
 const MAX_VALUE_CHARS: usize = 24;
 
-/// Returns the glyph of a holding, and its meaning.
+/// Returns the glyph for what a peer holds, and the glyph's meaning for the legend.
 fn symbol(scene: &Scene, holding: Holding) -> (Span<'static>, &'static str) {
     let theme = scene.theme;
     match holding {
@@ -96,7 +96,8 @@ pub(crate) fn write(page: &mut PageWriter, scene: &Scene, record: &RecordEntry) 
     legend
 }
 
-/// Returns the peers that ought to hold a record and all that hold something, closest first.
+/// Returns the peers to list, closest to the key first: the peers that should hold the record, and any others that hold
+/// it, were sent it, or hold a different value.
 fn listed_peers(scene: &Scene, record: &RecordEntry, holders: &Holders) -> Vec<PeerId> {
     let state = scene.state;
     let position = record.identity.key.position();
@@ -113,7 +114,8 @@ fn listed_peers(scene: &Scene, record: &RecordEntry, holders: &Holders) -> Vec<P
     peers
 }
 
-/// Says which value the latest query chose among different ones.
+/// Says which of several conflicting values the latest query for the record's key chose, and whether this node holds
+/// that value, as in `Newest version: blue (held here)`.
 fn describe_choice(scene: &Scene, record: &RecordEntry) -> Option<String> {
     let query = scene.state.queries.iter().find(|query| query.key == record.identity.key && !query.is_upkeep)?;
     let chosen = query.chosen.as_ref().or_else(|| query.copies.as_ref()?.chosen.as_ref())?;

@@ -27,10 +27,10 @@ use kadscope_engine::{
     },
 };
 
-/// From this width on, the sections stand in two columns.
+/// The minimum width at which the sections are laid out in two columns.
 const MIN_WIDTH_FOR_COLUMNS: u16 = 74;
 const COLUMN_GAP: u16 = 3;
-/// A longer value gets the whole width.
+/// The size in bytes of the largest value that is shown in the left column. A larger value spans the whole width.
 const MAX_SHORT_VALUE: usize = 200;
 const MAX_HISTORY_ROWS: usize = 8;
 const MAX_PREVIEW_CHARS: usize = 24;
@@ -250,7 +250,8 @@ fn requests(scene: &Scene, record: &RecordEntry) -> Vec<HistoryEntry> {
                 description: format!("{} fetched it", names::short(scene, &request.peer)),
             }
         });
-    // The transfers say what upkeep's lookups and replications have achieved.
+    // Skip the lookups and replications that upkeep runs, because `transfers` already adds their results to the
+    // history.
     let is_listed = |query: &&Query| !query.is_upkeep || matches!(query.kind, Kind::Republish | Kind::Reprovide);
     let finished = state.queries.iter().filter(|query| query.key == *key && query.finished.is_some());
     let queries = finished.filter(is_listed).map(|query| HistoryEntry {

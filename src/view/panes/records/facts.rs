@@ -21,7 +21,8 @@ pub(crate) fn format_value(record: &RecordEntry) -> String {
     signed.or_else(|| value_as_text(prefix)).unwrap_or_else(|| hex(prefix))
 }
 
-/// Rounds a remaining time up: to seconds below a minute, then to larger steps, so that an idle screen rarely changes.
+/// Rounds a remaining time up to whole seconds or, above a minute, to a multiple of [`COARSE_STEP_SECS`], so that an
+/// idle screen rarely changes.
 pub(super) fn round_up_remaining(remaining: Duration) -> Duration {
     let seconds = remaining.as_secs() + u64::from(remaining.subsec_nanos() > 0);
     let step = if remaining <= COARSE_STEP_THRESHOLD { 1 } else { COARSE_STEP_SECS };

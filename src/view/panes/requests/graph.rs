@@ -32,7 +32,7 @@ use kadscope_engine::{
 
 /// The width of the labels on the vertical axis, with a blank after them.
 const AXIS_WIDTH: u16 = 6;
-/// The graph covers the shortest of these periods that reaches back to the start of the session.
+/// The periods that the graph can cover. It uses the shortest period that spans the whole session, or else the longest.
 const PERIODS_SECS: [usize; 3] = [30, 60, RATE_HISTORY_SECS];
 
 type Measure = fn(&RateSample) -> u32;
@@ -87,7 +87,8 @@ fn recent_samples(scene: &Scene) -> Vec<RateSample> {
     let elapsed = scene.now.since(Timestamp::default()).as_secs();
     let length = PERIODS_SECS.into_iter().find(|period| elapsed < *period as u64).unwrap_or(RATE_HISTORY_SECS);
 
-    // Without new requests, the graph moves only as often as the rest of an idle screen changes.
+    // While there are no new requests, advance the graph only once per `SAMPLE_INTERVAL` instead of every second, so
+    // that an idle screen rarely changes.
     let since_step = usize::try_from(elapsed % SAMPLE_INTERVAL.as_secs()).unwrap_or(0);
     let latest: Vec<_> = rates.recent(scene.now, since_step).collect();
     let idle_secs = latest.iter().rev().take_while(|sample| sample.is_none()).count();
@@ -99,7 +100,7 @@ fn recent_samples(scene: &Scene) -> Vec<RateSample> {
     samples
 }
 
-/// Returns the smallest round number that is at least `peak`.
+/// Returns the limit of the vertical axis: `peak` rounded up to one significant digit (34 becomes 40), and at least 5.
 fn round_up_scale(peak: u32) -> u32 {
     let magnitude = 10_u32.pow(peak.max(1).ilog10());
     peak.div_ceil(magnitude).saturating_mul(magnitude).max(5)

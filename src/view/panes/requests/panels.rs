@@ -28,7 +28,7 @@ use kadscope_engine::{
 /// The upper limits of the histogram's bins. The last bin has none.
 const BIN_LIMITS_MS: [u64; 22] =
     [1, 2, 3, 5, 7, 10, 15, 20, 30, 50, 70, 100, 150, 200, 300, 500, 700, 1_000, 1_500, 2_000, 3_000, 5_000];
-/// A bar is a little lower than its line, so that neighboring bars do not merge.
+/// The glyph for bars. It does not fill the height of its cell, so that the bars in adjacent rows do not merge.
 const BAR: &str = "▆";
 const MIN_BAR_WIDTH: usize = 4;
 
@@ -51,7 +51,7 @@ fn draw_note(canvas: &mut Canvas, area: Rect, scene: &Scene, note: &str) {
     canvas.write_lines(area, lines.into_iter().map(|line| Line::styled(line, scene.theme.quiet)).collect());
 }
 
-/// Draws as many labeled bars as fit into `inside`, and counts the others in the border of `area`.
+/// Draws as many labeled bars as fit in `inside`, and shows the number of omitted bars on the border of `area`.
 fn draw_bars(canvas: &mut Canvas, area: Rect, inside: Rect, scene: &Scene, bars: &[Bar], style: Style) {
     let theme = scene.theme;
     let shown = &bars[..bars.len().min(inside.height.into())];
@@ -183,7 +183,8 @@ pub(super) fn draw_top_keys(canvas: &mut Canvas, area: Rect, scene: &Scene) {
     draw_bars(canvas, area, inside, scene, &bars, scene.theme.mark);
 }
 
-/// Draws the frame of a ranking of the listed incoming requests, and says so if there are none.
+/// Draws the frame of the "Top senders" or "Top keys" panel, and returns the area inside. If there are no incoming
+/// requests to rank, this also draws a note that says so.
 fn draw_ranking_panel(canvas: &mut Canvas, area: Rect, scene: &Scene, name: &str) -> Rect {
     let listed = scene.state.requests.newest_first().len();
     let note = (listed > 0).then(|| Span::styled(format!("last {listed} in"), scene.theme.quiet));
@@ -194,10 +195,11 @@ fn draw_ranking_panel(canvas: &mut Canvas, area: Rect, scene: &Scene, name: &str
     inside
 }
 
-/// A row of the table by type.
+/// A row of the table in the "By type" panel.
 struct TypeRow {
     name: &'static str,
-    /// The requests received, attempted, sent and failed. Connecting and identify are not requests.
+    /// The numbers of requests received, attempted, sent and failed. This is `None` in the `connecting` and `identify`
+    /// rows, which only have times.
     counts: Option<[u64; 4]>,
     percentiles: Option<Percentiles>,
 }
@@ -254,7 +256,7 @@ pub(super) fn draw_types(canvas: &mut Canvas, area: Rect, scene: &Scene) {
     }
     canvas.write_lines(inside, lines);
 
-    // The medians of the rows that do not fit go into the border.
+    // If the `connecting` and `identify` rows do not fit, show their median times on the panel's border instead.
     let mut legend = Legend::default();
     if !has_setup_rows {
         for row in &setup_rows {
