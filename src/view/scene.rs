@@ -1,4 +1,4 @@
-//! What a frame is drawn from, and what it leaves out.
+//! The inputs for drawing one frame of the screen, including which parts of the screen to hide.
 
 mod hidden;
 
@@ -52,7 +52,11 @@ impl<'a> Scene<'a> {
         self.theme.has_color && !self.is_text_capture
     }
 
-    /// Returns the number of nodes to lay out for, if each can have a row. Outside a demo, it grows in coarse steps.
+    /// Returns the number of nodes to reserve rows for, or `None` if the network is too large to give each node a row
+    /// or its size is unknown.
+    ///
+    /// Outside a demo, the number is based on the peak size of the routing table. It is rounded up to a multiple of
+    /// `NODES_PER_STEP`, so that the layout does not change with every new peer.
     pub(super) fn small_network_size(&self) -> Option<usize> {
         let Self { state, demo, .. } = self;
         let size = if demo.exists() {
@@ -65,7 +69,7 @@ impl<'a> Scene<'a> {
         (size <= MAX_SMALL_NETWORK).then_some(size)
     }
 
-    /// Returns the guess about the next step of `query`, if one is open.
+    /// Returns the open guess, in which the user predicts the next step of a lookup, if it is about `query`.
     pub(super) fn guess(&self, query: &Query) -> Option<&'a Guess> {
         self.ui.guess().filter(|guess| guess.query == query.id)
     }
@@ -79,7 +83,8 @@ impl<'a> Scene<'a> {
         self.state.holders(subject.into(), self.ui.oracle(self.demo), self.now)
     }
 
-    /// Returns the providers to show for a record. A value has none, and a quiz about the holders hides them.
+    /// Returns the providers to show for a record. The result is empty for a value record, and while a quiz asks about
+    /// the record's holders.
     pub(super) fn providers(&self, kind: RecordKind, key: &Key) -> Providers {
         if kind == RecordKind::Value || self.hides.holders {
             return Providers::default();
@@ -93,7 +98,8 @@ impl<'a> Scene<'a> {
         self.is_stopped(peer) || self.demo.exists() && was_gone
     }
 
-    /// Returns a hint about keys, or nothing on a web page, where the keys do not work.
+    /// Returns `hint`, a text about keyboard shortcuts. On an exported web page, where the shortcuts do not work,
+    /// returns an empty string.
     pub(super) fn key_hint(&self, hint: &'static str) -> &'static str {
         if self.hides.controls { "" } else { hint }
     }

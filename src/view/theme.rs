@@ -38,8 +38,10 @@ const DEFAULT_ACCENT: Color = Color::Indexed(33);
 const DEFAULT_ACTIVE: Color = Color::Rgb(0xbd, 0x7a, 0x00);
 const DEFAULT_FRAME: Color = Color::Indexed(241);
 
-/// Except for the first, these themes set the background too. They avoid the first 16 colors, which differ between
-/// terminals.
+/// The built-in themes, by name.
+///
+/// All except `terminal` set their own background color. The themes avoid the 16 basic ANSI colors, which differ
+/// between terminals.
 const BUILT_IN_THEMES: [(&str, Colors); 6] = [
     ("terminal", Colors::TERMINAL),
     ("dark", Colors::DARK),
@@ -50,10 +52,11 @@ const BUILT_IN_THEMES: [(&str, Colors); 6] = [
 ];
 
 impl Colors {
-    /// Colors for the terminal's own background, dark or light.
+    /// The default colors, which work on the terminal's own background, whether it is dark or light.
     ///
-    /// Each has a contrast of at least 3:1 with the backgrounds of popular palettes, and differs from their text. The
-    /// terminal's named colors do not guarantee that: in Solarized, bright blue is the color of normal text.
+    /// Each color has a contrast of at least 3:1 with the backgrounds of popular terminal palettes, and differs from
+    /// their normal text color. The terminal's named colors do not guarantee that: in Solarized, bright blue is the
+    /// color of normal text.
     pub const TERMINAL: Self = Self {
         background: Color::Reset,
         text: Color::Reset,
@@ -66,7 +69,8 @@ impl Colors {
         frame: None,
     };
 
-    /// The replacement for [`Self::TERMINAL`] in terminals with 16 colors. Their blue is often too dark to read.
+    /// The replacement for [`Self::TERMINAL`] in terminals with 16 colors. The accent is cyan, because the blue of
+    /// these terminals is often too dark to read.
     const BASIC: Self = Self {
         background: Color::Reset,
         text: Color::Reset,
@@ -128,7 +132,8 @@ impl Colors {
         frame: Some(Color::Indexed(240)),
     };
 
-    /// Blue, yellow and orange stay distinct with red-green color blindness. Roles that share one differ in their glyphs.
+    /// A dark theme in blue, yellow and orange, which stay distinct with red-green color blindness. Roles that share a
+    /// color, such as `mark` and `active`, are told apart by their glyphs.
     const COLOR_BLIND: Self = Self {
         good: Color::Indexed(75),
         bad: Color::Indexed(208),
@@ -173,7 +178,8 @@ impl Colors {
             }
         };
         let bad = visible(self.bad);
-        // Among 16 colors, pink and orange are both closest to red.
+        // With only 16 colors, pink (`mark`) and orange (`active`) can both turn into the red of `bad`. Use a fallback
+        // color in that case, so that they do not look like failures.
         let distinct_from_bad =
             |color: Color, fallback: Color| if visible(color) == bad { fallback } else { visible(color) };
 
@@ -190,10 +196,10 @@ impl Colors {
         }
     }
 
-    /// Sets the color of a role. Both are written as in the configuration file.
+    /// Sets the color of a role. Both arguments use the syntax of the configuration file, as in `good` and `#5fafff`.
     ///
     /// # Errors
-    /// Returns what was expected instead of the role or the color.
+    /// If the role or the color is invalid, returns a message that describes the valid values.
     pub fn set(&mut self, role: &str, color: &str) -> Result<(), &'static str> {
         let color: Result<Color, _> =
             color.parse().map_err(|_| "expected a color, e.g. \"#5fafff\", \"light-blue\" or \"75\"");

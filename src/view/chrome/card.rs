@@ -28,19 +28,22 @@ use kadscope_engine::{
     state::Query,
 };
 
-/// The longest caption of the tour, in columns. The card has room for this much, so that it keeps its height.
+/// The length of the tour's longest caption, in columns. The card reserves room for this much text, so that its height
+/// does not change from one caption to the next.
 const USUAL_CAPTION_WIDTH: usize = 225;
 /// The card leaves at least this many lines of the window to everything else.
 const MIN_REMAINING_HEIGHT: u16 = 14;
-/// The same for a window that is too small for all panes, or that shows only a diagram.
+/// Replaces `MIN_REMAINING_HEIGHT` in a window that is too small for all panes, and with `--present`.
 const MIN_REMAINING_HEIGHT_UNFRAMED: u16 = 9;
 /// The columns of the top border that the left corner and the padding of the title take.
 const TITLE_MARGIN: u16 = 3;
-/// The part of the banner that a narrow column leaves out.
+/// A phrase in the banner of a suspended script ("Press Enter on an empty line to resume"). It is omitted if the banner
+/// does not fit on one line of the left column.
 const ON_EMPTY_LINE: &str = " on an empty line";
 const MAX_BANNER_LINES: usize = 2;
 
-/// Returns the current caption as a recording stores it: after its position, as in `2 of 5  The caption`.
+/// Returns the current caption as a recording stores it, prefixed with its position in the script, as in
+/// `2 of 5  The caption`.
 ///
 /// The result is empty if there is no caption.
 pub fn caption(scene: &Scene) -> String {
@@ -58,7 +61,7 @@ pub fn recorded_caption(scene: &Scene) -> Caption {
     }
     let Some(script) = scene.ui.shown_script() else { return Caption::default() };
 
-    // Values are filled in after parsing, so that they are never read as markup.
+    // Variables such as `{verdict}` are expanded after parsing, so that their values are never read as markup.
     let held = script.last_record_target();
     let mut paragraphs: Vec<_> = script.paragraphs().into_iter().map(markup::parse).collect();
     for span in paragraphs.iter_mut().flatten() {
@@ -133,7 +136,7 @@ fn render_caption(caption: &Caption, theme: &Theme) -> Vec<Span<'static>> {
         }
         for run in paragraph.chunk_by(|a, b| a.link == b.link) {
             spans.extend(run.iter().map(|span| plain(&span.text).patch_style(markup_style(span, theme))));
-            // An audience cannot click on a link, so it needs the address.
+            // An audience cannot click on a link, so append the URL, unless the link's text is already that URL.
             if let Some(url) = run[0].link.as_ref().filter(|url| **url != run[0].text) {
                 spans.push(plain(&format!(" ({url})")));
             }
@@ -153,9 +156,10 @@ fn markup_style(span: &CaptionSpan, theme: &Theme) -> Style {
     style
 }
 
-/// Returns the script that has a banner in place of its card.
+/// Returns the active script if it is suspended. Its card is then replaced with a banner that says how to resume.
 fn suspended_script<'a>(scene: &Scene<'a>) -> Option<&'a Script> {
-    // The footer offers the tour, but a presentation has no footer.
+    // A tour that the user has not begun needs no banner, because the footer offers it. A presentation has no footer,
+    // so it keeps the banner.
     if scene.ui.is_tour_offered() && !scene.ui.is_presenting() {
         return None;
     }
@@ -183,7 +187,7 @@ pub(crate) fn has_caption(scene: &Scene) -> bool {
     if scene.ui.playback().is_some() { !scene.demo.caption.is_empty() } else { scene.ui.shown_script().is_some() }
 }
 
-/// Returns the lines that the card needs in the left column of a wide, low window.
+/// Returns the number of lines that the card needs in the left column of a wide, short window.
 pub(crate) fn height_in_column(scene: &Scene, width: u16) -> u16 {
     if let Some(script) = suspended_script(scene) {
         return to_u16(wrapped_banner(scene, script, width).len());
@@ -192,7 +196,10 @@ pub(crate) fn height_in_column(scene: &Scene, width: u16) -> u16 {
     Card::new(scene).map_or(0, |card| to_u16(line::wrap(&card.text, text_width, usize::MAX).len() + 2))
 }
 
-/// Draws the card. Its frame also names the `extra_hints` that fit.
+/// Draws the card, or the banner of a suspended script.
+///
+/// The card's bottom border lists the keys that control the script, followed by as many `extra_hints` as fit. The first
+/// of the `extra_hints` is dropped first.
 pub(crate) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene, extra_hints: &[Hint]) {
     if area.is_empty() {
         return;
@@ -242,7 +249,8 @@ fn wrapped_banner(scene: &Scene, script: &Script, width: u16) -> Vec<Line<'stati
     }
 }
 
-/// Says how to return to a suspended script. `place` says where to press Enter.
+/// Returns the line that tells the user how to return to a suspended script. `place` is inserted after "Press Enter",
+/// and is either `ON_EMPTY_LINE` or empty.
 fn banner(scene: &Scene, script: &Script, place: &str) -> Line<'static> {
     let theme = scene.theme;
     let to_resume = format!("{place} to resume, or ");
@@ -286,7 +294,7 @@ fn script_keys(scene: &Scene) -> Vec<(&'static str, &'static str)> {
     } else if script.is_derailed() && ui.focus() == Focus::Prompt {
         (script.offers_fresh_start().then_some(("Enter", "start over")), Some(("Esc", "keep exploring")))
     } else if ui.is_presenting() || ui.is_guessing() {
-        // An audience does not need these keys, and a guess explains its own.
+        // An audience does not need key hints, and a guess comes with its own instructions.
         (None, None)
     } else if ui.focus() != Focus::Prompt {
         (None, Some(("Esc", "back")))
@@ -314,13 +322,15 @@ fn key_hints(scene: &Scene, extra_hints: &[Hint]) -> Part {
     Part { priority: 0, spans }
 }
 
-/// Returns the wordings for a suggested command, longest first.
+/// Returns alternative hints for the suggested command `line`, longest first: the command with each of `notes` in
+/// parentheses, and finally the command alone.
 fn command_hints(line: &str, notes: &[&str]) -> Vec<String> {
     let line = text::escape(line);
     notes.iter().map(|note| format!("{line}   ({note})")).chain([line.to_string()]).collect()
 }
 
-/// Returns what the prompt of an earlier step says, longest wording first.
+/// Returns the prompt's hint while the user is reviewing an earlier step of a script, in several wordings, longest
+/// first.
 pub(crate) fn review_hints(scene: &Scene) -> Vec<String> {
     const HINT: &str = "earlier step: press Enter to go forward";
 
@@ -350,7 +360,7 @@ pub(crate) fn prompt_hints(scene: &Scene) -> Option<Vec<String>> {
     } else if let Some(remaining) = script.remaining_wait(scene.now) {
         return Some(vec![format!("continuing in {} s", remaining.as_secs() + 1)]);
     } else if script.has_query() && scene.state.paused.is_some() {
-        // Once a query stores its record, it finishes without another key press.
+        // Do not offer a next step once the query has begun storing its record: it then finishes without a key press.
         let query = scene.ui.followed_query(scene.state).filter(|query| query.store_requests == 0);
         if query.and_then(Query::lookup).is_none_or(|lookup| lookup.awaited_responses(scene.now) > 0) {
             "waiting for responses"

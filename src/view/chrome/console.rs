@@ -18,7 +18,7 @@ use crate::{
 pub(crate) fn draw(canvas: &mut Canvas, areas: &Areas, overlay: Option<&Overlay>, scene: &Scene) {
     let inside = if areas.is_console_framed { draw_frame(canvas, areas.console, scene) } else { areas.console };
     let (notices, prompt) = split_top(inside, inside.height.saturating_sub(1));
-    // The cursor of a covered prompt would show through the overlay.
+    // Skip the contents if the overlay covers the prompt, because the terminal's cursor would show through it.
     if overlay.is_none_or(|overlay| !overlay.covers(prompt)) {
         draw_contents(canvas, notices, prompt, scene);
     }

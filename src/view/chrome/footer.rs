@@ -1,4 +1,4 @@
-//! The footer: the few keys that matter most where the focus is.
+//! The footer, which lists the most useful keyboard shortcuts for whatever has the focus.
 
 use ratatui::{layout::Rect, text::Span};
 
@@ -14,7 +14,7 @@ use crate::{
     },
 };
 
-/// Returns the hints that a caption takes over if the footer has no room, the least important first.
+/// Returns the key hints to show in the frame of the card when there is no room for a footer, least important first.
 pub(crate) fn displaced_hints(footer: Rect, scene: &Scene) -> Vec<Hint> {
     if !footer.is_empty() || scene.ui.is_presenting() {
         return Vec::new();

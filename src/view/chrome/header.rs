@@ -28,13 +28,14 @@ use kadscope_engine::{
 
 const LOGO: &str = " kadscope ";
 const SEPARATOR: &str = " · ";
-/// This node's address is shown only if all facts up to this priority fit beside it.
+/// Facts whose priority number is at most this are essential. The header shows this node's address only if all
+/// essential facts still fit.
 const ESSENTIAL: u8 = 3;
-/// From this width on, the header ends with the function keys of the pages.
+/// The minimum window width at which the header ends with the function keys F5 to F8.
 const MIN_WIDTH_FOR_PAGE_KEYS: u16 = 110;
 /// Badges share the first line only if they leave this many columns for the logo, the name and the first fact.
 const MIN_IDENTITY_WIDTH: usize = 36;
-/// The path of a socket is shortened so that other facts fit, but not to less than this.
+/// The minimum width to which the name of an attached source, such as a socket path, is shortened to fit other facts.
 const MIN_PLACE_WIDTH: usize = 24;
 /// The number of digits shown of a swarm key's fingerprint, which is enough to tell keys apart by eye.
 const FINGERPRINT_DIGITS: usize = 8;
@@ -43,7 +44,7 @@ pub(crate) fn has_page_keys(width: u16) -> bool {
     width >= MIN_WIDTH_FOR_PAGE_KEYS
 }
 
-/// Returns the columns of the first line that are left of the function keys.
+/// Returns the width that remains in the header's first line after subtracting the function keys, if they are shown.
 fn text_width(width: u16) -> u16 {
     if has_page_keys(width) { width - tabs::PAGE_KEYS_WIDTH } else { width }
 }
@@ -100,12 +101,17 @@ pub(crate) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene) {
     canvas.render_widget(Line::from(spans), text_area);
 }
 
-/// Returns whether a header without badges has this node's address. Badges come and go, and must move no border.
+/// Returns whether the header would show this node's address if there were no badges.
+///
+/// This decides whether the Peers pane reserves rows for the address. Badges are ignored, so that the panes are not
+/// resized whenever a badge appears or disappears.
 pub(crate) fn has_room_for_address(scene: &Scene, width: u16) -> bool {
     facts_with_address(scene, usize::from(text_width(width)).saturating_sub(LOGO.len() + 2)).is_some()
 }
 
-/// Returns the facts including this node's address, if it has the form `HOST:PORT` and displaces no essential fact.
+/// Returns the header's facts with this node's address among them, or `None` if the address should not be shown.
+///
+/// The address must have a short `HOST:PORT` form, and must fit into `width` together with all essential facts.
 fn facts_with_address(scene: &Scene, width: usize) -> Option<Vec<Part>> {
     let session = &scene.state.session;
     if session.is_demo() || session.program.is_some() || scene.hides.technical_data {
@@ -144,10 +150,11 @@ fn facts(scene: &Scene, width: usize, address: Option<String>) -> Vec<Part> {
         let digits: String = fingerprint.chars().take(FINGERPRINT_DIGITS).collect();
         facts.push(quiet(1, format!("swarm key {}", text::escape(&digits))));
     }
-    // A tapped program does not report its network or its parameters.
+    // An external program that is observed through the tap does not report its network or its parameters.
     if session.program.is_none() {
         facts.extend(address.map(|address| quiet(1, address)));
-        // The address takes the place of "local network", but not that of "no mDNS".
+        // With mDNS, the network is called "local network", which is omitted if the address is shown. Without mDNS, the
+        // header says "no mDNS" either way.
         if !has_address || !session.mdns {
             facts.push(quiet(1, network_name(scene)));
         }
@@ -159,7 +166,7 @@ fn facts(scene: &Scene, width: usize, address: Option<String>) -> Vec<Part> {
         }
         facts.push(quiet(3, format!("α {}", session.alpha)));
     }
-    // Without an external address, the provider records of a tapped program contain no address.
+    // Point out that an external program has no external address, because its provider records then contain no address.
     if state.program.external_addresses.as_ref().is_some_and(Vec::is_empty) {
         facts.push(quiet(3, "no external address".to_owned()));
     }
@@ -176,7 +183,7 @@ fn facts(scene: &Scene, width: usize, address: Option<String>) -> Vec<Part> {
     match Reachability::overall(&state.reachability) {
         Some(Reachability::Reachable) => facts.push(part(1, "reachable", theme.good)),
         Some(Reachability::NotChecked) => facts.push(quiet(4, "reachability not checked".to_owned())),
-        // This gets a badge.
+        // `badges` reports an unreachable node.
         Some(Reachability::NotReachable) | None => {}
     }
     if !scene.hides.technical_data {
@@ -203,7 +210,7 @@ fn network_name(scene: &Scene) -> String {
     if scene.hides.network_size {
         "demo".to_owned()
     } else if demo.nodes.len() < session.nodes {
-        // A recording has not listed all of its nodes yet.
+        // The recording has not listed all of its nodes yet, so use the total from the session.
         format!("demo, {}", pluralize(session.nodes, "node"))
     } else if running < demo.nodes.len() {
         format!("demo, {running} of {} nodes up", demo.nodes.len())
@@ -231,7 +238,7 @@ fn badges(scene: &Scene) -> Vec<Part> {
     if ui.is_frozen() {
         add(0, "FROZEN", theme.active);
     }
-    // A script pauses queries for every lookup that it steps through, and its card says so.
+    // The badge is hidden while a script has paused the queries to step through a lookup, which its card explains.
     if state.paused.is_some() && !scene.hides.pause_badge {
         add(0, "PAUSED", theme.active);
     }

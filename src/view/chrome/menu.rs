@@ -1,4 +1,4 @@
-//! The completion menu above the typed word: one line per candidate, with what it is or does.
+//! The completion menu above the word being typed. Each line shows a candidate and a short description.
 
 use ratatui::{
     layout::Rect,

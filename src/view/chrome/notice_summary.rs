@@ -1,4 +1,5 @@
-//! Condenses notices for a pane with little room: consecutive listeners share one line, and so do consecutive losses.
+//! Condenses notices for a pane with little room. Consecutive notices about listen addresses are merged into one, and
+//! so are consecutive notices about lost peers.
 
 use std::{iter, net::IpAddr};
 
@@ -11,7 +12,8 @@ use kadscope_engine::{
     },
 };
 
-/// Returns the message and tone of each line, given the notices newest first.
+/// Returns the message and tone of each notice that remains after merging. `notices` and the result are both ordered
+/// newest first.
 pub(crate) fn summarize_notices<'a>(
     lan_address: Option<IpAddr>,
     notices: impl Iterator<Item = &'a Notice>,

@@ -1,6 +1,6 @@
 //! The latest notices above the prompt, with the newest at the bottom.
 //!
-//! Feedback on the last key or the typed line, such as a syntax error, comes below them.
+//! Feedback on the last key press or the typed line, such as a syntax error, comes below them.
 
 use libp2p::{Multiaddr, multiaddr::Protocol};
 use ratatui::{
@@ -62,7 +62,10 @@ struct FittedNotice {
     is_cut: bool,
 }
 
-/// Wraps a notice into at most `max_lines` lines. If it is longer, its warning comes first, and it points to the log.
+/// Wraps a notice into at most `max_lines` lines.
+///
+/// If the notice has to be cut, any warning in it moves to the front to stay visible, and a hint at the end says that
+/// F5 shows the full text.
 fn fit_notice(scene: &Scene, message: &Message, tone: Tone, width: usize, max_lines: usize) -> FittedNotice {
     let wrap = |message: &Message, line_count: usize| {
         let text = names::render_result(scene, message);
@@ -84,7 +87,10 @@ fn fit_notice(scene: &Scene, message: &Message, tone: Tone, width: usize, max_li
     FittedNotice { lines, is_cut: true }
 }
 
-/// Returns the notices to show, newest first. The in-process address of a demo node is of no use to anyone.
+/// Returns the notices to show, newest first.
+///
+/// Notices about discovered peers are omitted. So are the in-memory listen addresses of demo nodes, which no other
+/// process can dial.
 fn messages<'a>(scene: &Scene<'a>) -> impl Iterator<Item = (Message, Tone)> + 'a {
     let is_memory_address = |address: &Multiaddr| matches!(address.iter().next(), Some(Protocol::Memory(_)));
     let notices = scene.ui.visible_notices(scene.state, scene.demo);
@@ -98,12 +104,13 @@ fn messages<'a>(scene: &Scene<'a>) -> impl Iterator<Item = (Message, Tone)> + 'a
     )
 }
 
-/// Returns how many lines the bottom message needs, up to `max_lines`.
+/// Returns how many lines the bottom message needs, up to `max_lines`. That message is the feedback on the user's input
+/// if there is any, and otherwise the newest notice.
 pub(crate) fn newest_height(scene: &Scene, width: u16, max_lines: u16) -> u16 {
     let width = usize::from(width);
     let max_lines = usize::from(max_lines);
     let mut lines = feedback(scene, width, max_lines);
-    // The tour's card explains the results.
+    // During the tour, which hides the narration, reserve no lines for a result: the card already explains it.
     if lines.is_empty()
         && !scene.hides.narration
         && let Some((message, tone)) = messages(scene).next()
@@ -119,8 +126,10 @@ pub(crate) fn problem_height(scene: &Scene, width: u16, max_lines: u16) -> u16 {
     to_u16(fit_notice(scene, &message, tone, width.into(), max_lines.into()).lines.len())
 }
 
-/// Returns the lines that the notices may take from an enlarged picture. The caption of a slide states the result
-/// itself, and during a query, the last result is stale.
+/// Returns the number of lines for notices below a picture, pane or page that fills the body.
+///
+/// While a script shows a slide or runs a query, only feedback on the user's input gets any lines. A slide's caption
+/// already states the last result, and during a query that result is stale.
 pub(crate) fn height_below_picture(scene: &Scene, width: u16) -> u16 {
     const MAX_LINES: u16 = 2;
 
@@ -130,7 +139,7 @@ pub(crate) fn height_below_picture(scene: &Scene, width: u16) -> u16 {
     newest_height(scene, width, MAX_LINES)
 }
 
-/// Repeats a refused line, and marks the word that is at fault.
+/// Returns the command line that was rejected, with the part that caused the error highlighted.
 fn echo(scene: &Scene, RefusedLine { line, error, .. }: &RefusedLine, width: usize) -> Line<'static> {
     let theme = scene.theme;
     let parts = [
@@ -146,7 +155,8 @@ fn echo(scene: &Scene, RefusedLine { line, error, .. }: &RefusedLine, width: usi
     line::truncate(echo, width)
 }
 
-/// Returns the feedback on the last key or the typed line, or else says which command is waiting.
+/// Returns the feedback on the last key press or the typed line. If there is none, returns a message about any pasted
+/// lines or queued command that has yet to run.
 fn feedback(scene: &Scene, width: usize, max_lines: usize) -> Vec<Line<'static>> {
     let Scene { ui, theme, demo, .. } = *scene;
     let format = |glyph: Span<'static>, message: &str, style: Style| {
@@ -160,7 +170,8 @@ fn feedback(scene: &Scene, width: usize, max_lines: usize) -> Vec<Line<'static>>
     }
     if let Some(refused) = &ui.prompt().refused {
         let mut lines = format(Span::styled("✗", theme.bad), &refused.error.to_string(), Style::new());
-        // A result that has arrived since needs the line more.
+        // Show the rejected line above the error only if there is room. If a notice has arrived since the error, keep
+        // one row free for that notice.
         let has_news = ui.visible_notices(scene.state, demo).next().is_some_and(|notice| notice.at > refused.at);
         if lines.len() + usize::from(has_news) < max_lines {
             lines.insert(0, echo(scene, refused, width));

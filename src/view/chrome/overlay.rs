@@ -25,11 +25,12 @@ use crate::{
 };
 use texts::Explanation;
 
-/// The borders and the blanks inside them.
+/// The columns that the overlay's side borders and padding take.
 const HORIZONTAL_OVERHEAD: u16 = 4;
 const VERTICAL_OVERHEAD: u16 = 2;
 
-/// The lines that are set aside for the glyphs, which are known only once the pane has been drawn.
+/// The number of lines reserved for the legend of glyphs. This is an estimate, because the overlay is sized before the
+/// pane is drawn, and the glyphs are known only afterward.
 const GLYPH_LINES: u16 = 3;
 
 pub(crate) struct Overlay {
@@ -40,7 +41,7 @@ pub(crate) struct Overlay {
 }
 
 impl Overlay {
-    /// Places the overlay in the column beside the explained pane, if it is open.
+    /// Places the overlay in the column beside the pane that it explains. Returns `None` if the overlay is closed.
     pub(crate) fn beside_pane(scene: &Scene, panes: &PaneAreas, console: Rect) -> Option<Self> {
         let topic = scene.ui.explained_topic()?;
         let left = panes.peers.union(panes.records);
@@ -57,15 +58,16 @@ impl Overlay {
             Topic::Pane(Pane::Buckets) => {
                 overlay.area.y = column.bottom().saturating_sub(overlay.area.height).max(column.y);
             }
-            // In a low window, the console is in the same column, and half of it would be of no use.
+            // In a short window, the console is in the same column. If the overlay reaches into the console, cover the
+            // whole column, because a partly visible console is of no use.
             _ if console.right() <= column.right() && overlay.covers(console) => overlay.area = room,
-            // A few remaining rows of the routing table would only be clutter.
+            // Cover the panes of the left column completely: a few leftover rows would only be clutter.
             _ => overlay.area.height = overlay.area.height.max(column.height),
         }
         Some(Self { background, ..overlay })
     }
 
-    /// Places the overlay at the bottom of `room`, if it is open.
+    /// Places the overlay at the bottom of `room`. Returns `None` if the overlay is closed.
     pub(crate) fn at_bottom(scene: &Scene, room: Rect, max_height: u16) -> Option<Self> {
         let mut overlay = Self::new(scene, scene.ui.explained_topic()?, Rect { height: max_height, ..room });
         overlay.area.y = room.bottom() - overlay.area.height;
@@ -115,8 +117,10 @@ impl Overlay {
     }
 }
 
-/// Returns the answer, the glyphs, the notes and the keys. Whatever does not fit is left out from the end, in which
-/// case the flag is set.
+/// Lays out the overlay's sections: the opening paragraph, the legend of glyphs, the notes and the keyboard shortcuts.
+///
+/// Sections that do not fit into `height` lines are dropped, starting with the last. Returns the lines, and whether
+/// anything had to be cut.
 fn fitting_lines(
     scene: &Scene,
     explanation: &Explanation,
@@ -153,7 +157,7 @@ fn fitting_lines(
         blocks[1] = glyph_table(&glyphs.clone().shortened());
     }
     let is_cut = line_count(&blocks) > height;
-    // The glyphs matter more than the second sentence.
+    // If the opening paragraph leaves too little room for the glyphs, reduce it to its headline.
     if line_count(&blocks[..2]) > height {
         blocks[0] = paragraph(&|page| page.answer(&Answer::new(&explanation.answer.headline, "")));
     }

@@ -14,7 +14,8 @@ use crate::{
     },
 };
 
-/// Returns whether this screen replaces the main one. It does not while the presenter looks around in a pane or page.
+/// Returns whether the presentation screen replaces the main screen. The main screen comes back while the presenter
+/// browses a pane or page.
 pub(crate) fn is_shown(ui: &Ui) -> bool {
     ui.is_presenting() && (ui.focus().is_at_prompt() || ui.is_guessing())
 }

@@ -1,5 +1,5 @@
-//! The input line: the node's name, the typed text with its cursor, a hint about the command, and the place of an
-//! error. Filters and history searches are typed here too.
+//! The input line: the node's name, the typed text with its cursor, and a hint about the command. Filters and history
+//! searches are typed here too.
 
 use std::{borrow::Cow, collections::VecDeque};
 
@@ -62,7 +62,8 @@ pub(crate) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene) {
     canvas.frame.set_cursor_position(Position::new(cursor_x.min(area.right().saturating_sub(1)), area.y));
 }
 
-/// Returns the screen column of a byte of the line, or the left edge if the line is scrolled.
+/// Returns the screen column of the character at `byte_offset` in the typed line, ignoring horizontal scrolling. If
+/// that column is beyond `area`, returns the left edge of `area`.
 pub(crate) fn screen_column(scene: &Scene, area: Rect, byte_offset: usize) -> u16 {
     let prefix_width = text::width(&prompt_text(scene)) + 1;
     let before = scene.ui.prompt().line().get(..byte_offset).map_or(0, |before| text::width(&text::escape(before)));
@@ -70,7 +71,7 @@ pub(crate) fn screen_column(scene: &Scene, area: Rect, byte_offset: usize) -> u1
     if column < usize::from(area.width) { area.x.saturating_add(u16::try_from(column).unwrap_or(0)) } else { area.x }
 }
 
-/// Returns what precedes the line: in a demo network, the name of the node.
+/// Returns the prompt in front of the typed text: `> `, or the node's name as in `n0> ` in a demo network.
 fn prompt_text(scene: &Scene) -> String {
     let node = scene.demo.index_of(&scene.state.session.peer);
     format!("{}> ", node.map(|index| scene.demo.shown_node_name(index)).unwrap_or_default())
@@ -137,7 +138,9 @@ fn visible_input(line: &str, cursor: usize, width: usize) -> VisibleInput<'_> {
     VisibleInput { spans, cursor_column }
 }
 
-/// Returns what the typed command expects, or what can be typed, as far as it fits.
+/// Returns the hint that follows the typed text, such as the syntax of the command, truncated to fit `width`.
+///
+/// With `is_narrow`, a shorter wording that fits is preferred to truncating the longest one.
 fn hint(scene: &Scene, line: &str, width: usize, is_narrow: bool) -> Option<Span<'static>> {
     let wordings = hint_wordings(scene, line, width)?;
     let width = width.checked_sub(2).filter(|width| *width >= 8)?;
@@ -145,7 +148,7 @@ fn hint(scene: &Scene, line: &str, width: usize, is_narrow: bool) -> Option<Span
     Some(Span::styled(format!(" {}", text::truncate(message, width)), scene.theme.quiet))
 }
 
-/// The longest wording comes first.
+/// Returns alternative wordings of the hint for the current input, longest first, or `None` if there is no hint.
 fn hint_wordings(scene: &Scene, line: &str, width: usize) -> Option<Vec<String>> {
     const FIRST_COMMANDS: [&str; 3] = [
         "put KEY VALUE, get KEY, provide KEY, providers KEY, help",

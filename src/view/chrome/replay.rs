@@ -60,7 +60,8 @@ fn add_timeline_click_targets(canvas: &mut Canvas, area: Rect, replay: &Playback
     }
 }
 
-/// Returns the timeline. The part already played is heavier, and each column shows the worst event in it.
+/// Returns the timeline. The part already played is drawn as a thicker line, and each column marks the most important
+/// event in its time span.
 fn timeline(scene: &Scene, replay: &PlaybackState, columns: usize) -> Vec<Span<'static>> {
     let theme = scene.theme;
     let length = replay.end.0.saturating_sub(replay.begin.0).max(1);

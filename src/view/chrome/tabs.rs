@@ -91,7 +91,7 @@ pub(crate) fn draw_page_keys(canvas: &mut Canvas, area: Rect, scene: &Scene) {
     }
 }
 
-/// Returns whether a pane covers the main screen. `None` stands for the log.
+/// Returns whether the given full-screen pane is currently shown. If `pane` is `None`, checks the log page instead.
 fn is_open(ui: &Ui, pane: Option<Pane>) -> bool {
     match (ui.top_page(), pane) {
         (Some(top), None) => matches!(top, Page::Notices | Page::Notice(_)),

@@ -24,9 +24,10 @@ use crate::{
 };
 use kadscope_engine::command::ScreenFormat;
 
-/// The height available to a diagram without the screen around it.
+/// The height at which a diagram and its legend are drawn when captured on their own. Unused rows are cropped.
 const FIGURE_HEIGHT: u16 = 32;
-/// The map takes whatever height it gets, so it is limited separately.
+/// The height of a captured map or figure. It is less than `FIGURE_HEIGHT`, because the map fills whatever height it
+/// gets and leaves nothing to crop.
 const MAP_HEIGHT: u16 = 20;
 
 /// Renders the whole screen, or only its diagram, at the given terminal size.
@@ -69,7 +70,8 @@ fn to_text(buffer: &Buffer) -> String {
     text
 }
 
-/// Draws only the diagram of the followed lookup, or else the map of the routing table. Returns its legend.
+/// Draws the lookup diagram of the query that the Queries pane follows, or the map of the routing table if there is no
+/// such query. Returns the legend of what was drawn.
 pub(crate) fn draw_lookup_or_map(canvas: &mut Canvas, area: Rect, scene: &Scene) -> Legend {
     let (compact_area, _) = split_top(area, MAP_HEIGHT);
     match scene.ui.followed_query(scene.state) {

@@ -1,6 +1,7 @@
-//! A lecture as a web page. Each step has its captions as text, a diagram as SVG, and the results of its commands.
+//! Exports a lecture as a web page. Each step has its captions as text, a picture as SVG, and the results of its
+//! commands.
 //!
-//! The styles and the script are in `assets/page.html`. All text from users and peers is escaped.
+//! The CSS and JavaScript are in `assets/page.html`. All text from users and peers is escaped.
 
 mod captions;
 pub mod course;
@@ -34,12 +35,12 @@ use kadscope_engine::{
 use questions::Questions;
 
 const TEMPLATE: &str = include_str!("../../../assets/page.html");
-/// A page with this many steps has several megabytes, and is longer than anybody will read.
+/// The maximum number of steps in a page. A page this long takes several megabytes, and is more than anybody will read.
 pub const MAX_STEPS: usize = 2_000;
 /// A paragraph is cut to this many columns, because a value can be kilobytes long.
 const MAX_PARAGRAPH_WIDTH: usize = 2_000;
 
-/// What the presenter sees between two key presses.
+/// One step of the lecture: what the terminal shows between two of the presenter's key presses.
 #[derive(Default)]
 #[expect(clippy::struct_excessive_bools, reason = "the flags are independent of each other")]
 struct Step {
@@ -48,7 +49,7 @@ struct Step {
     /// Whether a command has run since the previous step.
     follows_command: bool,
     has_running_query: bool,
-    /// Whether the script has chosen the figure for the caption, so that both belong together.
+    /// Whether the script has chosen what to show with this caption. If so, the caption stays in this step.
     has_chosen_figure: bool,
     /// Whether the step comes from a script rather than a recording.
     is_scripted: bool,
@@ -66,7 +67,7 @@ struct Step {
 #[derive(Default)]
 pub struct Page {
     steps: Vec<Step>,
-    /// The time of the newest notice that a step has covered.
+    /// The time of the newest notice that has been processed. The next step includes only later notices.
     newest_notice: Option<Timestamp>,
     questions: Questions,
 }
@@ -74,7 +75,8 @@ pub struct Page {
 impl Page {
     /// Adds the scene as a step, unless nothing has changed.
     ///
-    /// `follows_command` says whether a command has run since the last call. The steps of a lookup do not count.
+    /// `follows_command` says whether a command has run since the last call. Advancing a paused lookup does not count
+    /// as a command.
     pub fn add(&mut self, scene: &Scene, follows_command: bool) {
         let caption = card::recorded_caption(scene);
         // The results could give the answer of a quiz away, so they wait for the next step.
@@ -115,7 +117,8 @@ impl Page {
         self.steps.push(step);
     }
 
-    /// Merges a guess with the step before it, in which the terminal waits for a key to show the candidates.
+    /// Merges the previous step into `step`, which is a guess, if the previous step only waited for the key press that
+    /// shows the guess's candidates. A web page does not need that pause.
     fn absorb_pause_before_guess(&mut self, step: &mut Step) {
         let is_pause = |last: &mut Step| last.form.is_empty() && last.caption.is_same_cue(&step.caption);
         if let Some(pause) = self.steps.pop_if(is_pause) {
@@ -125,13 +128,17 @@ impl Page {
         }
     }
 
-    /// Gives the outcome of the previous step a step of its own, because the figure of `step` is about something else.
+    /// Inserts an extra step before `step` to show the outcome of the previous command or question, if needed.
+    ///
+    /// The script has chosen a different picture for `step`, or none at all, so the reader would otherwise never see
+    /// the diagram of that outcome.
     fn split_off_effect(&mut self, step: &mut Step, choice: Choice, scene: &Scene) {
         let Some(last) = self.steps.last() else { return };
         let ends_command = (step.follows_command || last.has_running_query) && !step.has_running_query;
         let is_needed = match choice {
             Choice::Nothing => ends_command || !step.answers.is_empty(),
-            // A command that has a figure of its own is followed by that figure's next state.
+            // If the script also chose a picture for the command, no extra step is needed: `step` is expected to show
+            // the command's effect on that picture.
             _ => ends_command && !last.has_chosen_figure,
         };
         if is_needed {
@@ -216,7 +223,8 @@ fn head(title: &str) -> String {
     head.replace("{title}", &escape(title))
 }
 
-/// Returns the HTML of a figure, after the sentence about it.
+/// Returns the HTML of a step's picture: the script's `choice` if there is one, or else the current picture preceded by
+/// its narration.
 fn render_body(scene: &Scene, choice: Option<Choice>) -> String {
     match choice {
         Some(choice) => figure::render_choice(scene, choice),
@@ -239,7 +247,7 @@ fn narrate(scene: &Scene) -> String {
     };
 
     let mut narration = format!("{} {}", format_kind(query.kind), names::target(scene, query));
-    // The sentences have numbers that a quiz may be asking for.
+    // Omit the sentences during a quiz, because they contain numbers that it may be asking for.
     if !scene.hides.details
         && let Some(lookup) = query.lookup()
     {
@@ -261,7 +269,8 @@ fn is_about_key_press(notice: &Notice, scene: &Scene) -> bool {
 fn is_shown(notice: &Notice, state: &State) -> bool {
     match &notice.kind {
         NoticeKind::CommandEntered(line) => !is_pacing_line(line),
-        // Until a query has finished, the sentence above the diagram reports its progress.
+        // Omit a result that was reported before its query finished. Until then, the narration above the diagram
+        // describes the query's progress.
         NoticeKind::QueryFinished { query, .. } => {
             state.queries.get(*query).is_none_or(|query| query.finished.is_some_and(|end| end <= notice.at))
         }

@@ -1,7 +1,7 @@
 //! Renders a screen as SVG. Every character stays in its terminal column, whatever font the viewer uses.
 //!
-//! A run of ASCII characters with one style becomes one text element, which is stretched to its columns. Other characters
-//! (borders, bars, glyphs and wide characters) share an element only with repetitions of themselves.
+//! A run of ASCII characters with one style becomes one text element, which is stretched to its columns. Other
+//! characters (borders, bars, glyphs and wide characters) share an element only with repetitions of themselves.
 
 use std::fmt::Write as _;
 
@@ -23,10 +23,12 @@ const IMAGE_MARGIN: usize = 9;
 const BRAILLE_BLANK: u32 = 0x2800;
 /// Where the dots of a Braille character are in its cell, in the order of their bits.
 const BRAILLE_OFFSETS: [(usize, usize); 8] = [(2, 2), (2, 7), (2, 11), (7, 2), (7, 7), (7, 11), (2, 16), (7, 16)];
-/// Turns a line into one dot per cell. `assets/page.html` has the same for every path.
+/// The SVG attributes that draw a horizontal line as one round dot per cell, for Braille characters. For inline SVG,
+/// `assets/page.html` sets the same properties in CSS.
 const DOT_STROKE: &str = r#"stroke-width="3" stroke-linecap="round" stroke-dasharray="0 9""#;
 
-/// The class names that `assets/page.html` defines in place of colors. Each is one letter, because a page has thousands.
+/// A palette that holds CSS class names instead of colors. `assets/page.html` defines the classes. Their names are
+/// single letters, because a page uses them thousands of times.
 const CLASSES: Palette = Palette {
     background: "v",
     text: "",
@@ -80,7 +82,8 @@ impl Palette {
         mark: "#8a2bb8",
     };
 
-    /// Returns the color that replaces a style of the default theme.
+    /// Returns this palette's color for a style of the default theme. The style's role, such as `good`, is recognized
+    /// by its foreground color.
     fn color(&self, style: Style) -> &'static str {
         let theme = Colors::TERMINAL;
         match style.fg.unwrap_or(Color::Reset) {
@@ -96,7 +99,8 @@ impl Palette {
     }
 }
 
-/// Renders a screen that was drawn with the default theme as an SVG document, with one element per line.
+/// Renders a screen as a standalone SVG document, with each element on its own line of the file. The screen must have
+/// been drawn with the default theme.
 pub fn render_svg(buffer: &Buffer, palette: &Palette) -> String {
     let width = usize::from(buffer.area.width) * CELL_WIDTH + 2 * IMAGE_MARGIN;
     let height = usize::from(buffer.area.height) * CELL_HEIGHT + 2 * IMAGE_MARGIN;
@@ -125,7 +129,7 @@ pub(crate) fn render_inline(buffer: &Buffer) -> String {
     svg + "</svg>"
 }
 
-/// Returns the class that gives an element of a web page the color of a style.
+/// Returns the CSS class for the color of `style`.
 pub(crate) fn color_class(style: Style) -> &'static str {
     CLASSES.color(style)
 }
@@ -152,7 +156,7 @@ impl Run {
         }
         let symbol = cell.symbol();
         if symbol.is_ascii() {
-            // After several blanks, a new column of a table may begin, whose position must be exact.
+            // Start a new run after two or more spaces. The text may be a table column, which must be aligned exactly.
             return self.text.is_ascii() && (symbol.trim().is_empty() || self.trailing_blanks() < 2);
         }
         self.text.ends_with(symbol) && self.text.chars().all(|character| self.text.starts_with(character))
@@ -171,7 +175,10 @@ impl Run {
         }
     }
 
-    /// Returns the path of a run of Braille characters, which few fonts have. Each of their dots becomes a dashed line.
+    /// Returns SVG path data that draws this run's Braille characters, which few fonts have, or `None` for other text.
+    ///
+    /// The run repeats a single character, so each dot of that character becomes one horizontal line across the run.
+    /// `DOT_STROKE` then draws the line as one dot per cell.
     fn braille_path(&self, x: usize, y: usize) -> Option<String> {
         let dots = u32::from(self.text.chars().next()?).checked_sub(BRAILLE_BLANK).filter(|dots| *dots <= 0xff)?;
         let length = (self.width - 1) * CELL_WIDTH + 1;

@@ -1,4 +1,5 @@
-//! Decides what a frame leaves out for the sake of a question, a caption or an audience.
+//! Decides which parts of the screen to hide: those that would reveal the answer to a question, distract from a
+//! caption, or be of no use to the audience of a presentation.
 
 use crate::ui::{Script, Ui};
 use kadscope_engine::{
@@ -26,7 +27,7 @@ pub(crate) struct Hidden {
     pub(crate) next_step: bool,
 
     // These would distract from a caption, or repeat it.
-    /// Timelines, charts, and the details of a record that nobody has selected.
+    /// The request times of a lookup, the activity charts, and a record's details unless the user has selected it.
     pub(crate) extras: bool,
     pub(crate) previews: bool,
     pub(crate) idle_hint: bool,
@@ -34,14 +35,16 @@ pub(crate) struct Hidden {
     pub(crate) other_queries: bool,
     /// The sentences about a query's progress and result.
     pub(crate) narration: bool,
-    /// The sentences about the last step, where a picture needs the room.
+    /// The sentences about the latest step of a running lookup, while the caption gives feedback on an answer. They are
+    /// hidden only if the diagram needs their rows.
     pub(crate) step_narration: bool,
-    /// The last result, where a picture needs the room.
+    /// The previous command's result above the prompt. It is hidden only in the `Picture` and `FullWidth` arrangements,
+    /// which give its rows to the body.
     pub(crate) last_result: bool,
     pub(crate) pause_badge: bool,
 
     // These are of no use to an audience.
-    /// Addresses, agents, protocols and indexes.
+    /// Addresses, agents, protocol names, and the extra columns of the zoomed routing table.
     pub(crate) technical_data: bool,
     pub(crate) map_below_lookup: bool,
     /// Scroll bars, and hints about keys and commands.

@@ -9,27 +9,29 @@ use super::{
     layout::WindowClass,
 };
 
-/// The left column of a wide, low window holds two lists.
+/// The minimum and maximum width of the left column in a wide, short window. That column holds the two *lists*, the
+/// Peers pane and the routing table, side by side.
 const SIDE_WIDTHS: RangeInclusive<u16> = 52..=2 * MAX_LIST_WIDTH;
 pub(crate) const MIN_LIST_WIDTH: u16 = 30;
 const MAX_LIST_WIDTH: u16 = 56;
-/// The lists keep this height before the console gets a frame.
+/// The height that is reserved for the lists in the left column before the console may grow enough to have a frame.
 const MIN_SIDE_HEIGHT: u16 = TABLE_OVERHEAD + 4;
-/// They keep this height whatever the console needs.
+/// The height that the lists keep even when the console grows to fit a long notice: enough for one row each.
 const SQUEEZED_SIDE_HEIGHT: u16 = TABLE_OVERHEAD + 1;
-/// A frame, two lines of notices and the prompt.
+/// The smallest height of a console with a frame: two borders, two lines of notices and the prompt.
 const FRAMED_CONSOLE_HEIGHT: u16 = 5;
 const MIN_CONSOLE_HEIGHT: u16 = 2;
 pub(crate) const FRAME_HEIGHT: u16 = 2;
-/// The frame of a pane, and its column titles.
+/// The rows of a pane that its frame and its column titles take.
 pub(crate) const TABLE_OVERHEAD: u16 = FRAME_HEIGHT + 1;
-/// The routing table never pushes the Peers pane below this number of peers.
+/// The Peers pane keeps room for this many peers, even if the routing table below it needs more rows.
 const MIN_VISIBLE_PEERS: u16 = 3;
 const MIN_RECORDS_HEIGHT: u16 = TABLE_OVERHEAD + 1;
 /// The Peers pane gets rows for this node's address only if the preview of the records keeps this height.
 const MIN_RECORDS_HEIGHT_BESIDE_ADDRESS: u16 = TABLE_OVERHEAD + 4;
 const MIN_REQUESTS_HEIGHT: u16 = TABLE_OVERHEAD + 6;
-/// Below this height, a script's card takes the lines of the footer and of the notices.
+/// In a window shorter than this, a script's card gets the rows of the footer and the rows that are usually reserved
+/// for notices.
 const MIN_HEIGHT_FOR_CARD_AND_FOOTER: u16 = 30;
 
 /// The heights that depend on what is shown, in lines.
@@ -38,7 +40,7 @@ pub(crate) struct Heights {
     pub(crate) header: u16,
     /// The card with a script's caption, or 0 if there is none.
     pub(crate) card: u16,
-    /// The newest notice, which must not be cut off.
+    /// The lines needed to show the newest notice.
     pub(crate) notice: u16,
 }
 
@@ -49,9 +51,9 @@ pub(crate) struct Areas {
     /// The row of tabs in a window that shows one pane at a time.
     pub(crate) tabs: Rect,
     pub(crate) card: Rect,
-    /// In two columns, the lists or the caption in their place.
+    /// In the two-column arrangements, the part of the left column that shows the lists, or a caption instead.
     pub(crate) side: Rect,
-    /// The panes, or the page that covers them. In two columns, this is the right one.
+    /// The panes, or the page that covers them. In the two-column arrangements, this is the right column.
     pub(crate) body: Rect,
     /// The notices and the prompt.
     pub(crate) console: Rect,
@@ -59,7 +61,9 @@ pub(crate) struct Areas {
     pub(crate) footer: Rect,
 }
 
-/// The three panes above the command line, and the previews below them, which are often empty.
+/// The areas of the three main panes, and of the previews of the Records and Requests panes below them.
+///
+/// A preview gets only rows that the main panes do not need, so its area is often empty.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) struct PaneAreas {
     pub(crate) peers: Rect,
@@ -69,12 +73,13 @@ pub(crate) struct PaneAreas {
     pub(crate) requests: Rect,
 }
 
-/// Returns the width of the left column of a wide, low window.
+/// Returns the width of the left column of a wide, short window.
 pub(crate) fn side_width(window: Rect) -> u16 {
     (window.width.saturating_mul(7) / 16).clamp(*SIDE_WIDTHS.start(), *SIDE_WIDTHS.end())
 }
 
-/// Returns the height of a body that spans the window, if no caption or long result takes any of it.
+/// Returns the height that a full-width body has in this window when neither a caption nor a long result takes rows
+/// from it.
 pub(crate) fn usual_body_height(window: Rect) -> u16 {
     match WindowClass::new(window) {
         WindowClass::Large => Areas::stacked(window, Heights { header: 1, ..Heights::default() }).body.height,
@@ -83,15 +88,17 @@ pub(crate) fn usual_body_height(window: Rect) -> u16 {
 }
 
 impl Areas {
-    /// Gives the body the whole height on the right.
+    /// Divides a wide, short window into two columns below the header. The body fills the right column, and the left
+    /// column holds the lists, the console and the footer.
     ///
-    /// A card that is a caption takes the place of the lists, and any other card stands above them.
+    /// With `has_caption`, `side` is sized for the caption, which replaces the lists. Otherwise, any card is the banner
+    /// of a suspended script, and goes above the lists.
     pub(crate) fn columns(window: Rect, heights: Heights, has_caption: bool) -> Self {
         let (header, rest) = split_top(window, heights.header);
         let (left, body) = split_left(rest, side_width(window));
         let needed = if has_caption { heights.card.max(MIN_SIDE_HEIGHT) } else { MIN_SIDE_HEIGHT + 1 };
         let spare = left.height.saturating_sub(needed);
-        // The frame of a caption has its keys.
+        // With a caption, the footer is dropped when rows are scarce, because the caption's frame shows key hints too.
         let footer = u16::from(!has_caption || spare > MIN_CONSOLE_HEIGHT);
         let usual_console = FRAMED_CONSOLE_HEIGHT.max(left.height / 3);
         let console = spare.saturating_sub(footer).clamp(MIN_CONSOLE_HEIGHT + u16::from(!has_caption), usual_console);
@@ -104,8 +111,10 @@ impl Areas {
         Self { header, tabs: Rect::default(), card, side, body, console, is_console_framed, footer }
     }
 
-    /// Makes room for a notice in the left column. The console drops its frame, then takes rows from the lists or the
-    /// blank ones of a caption, and last the footer.
+    /// Enlarges the console in the left column to fit a notice of `notice_height` lines.
+    ///
+    /// The console loses its frame. If that is not enough, it takes rows from `side`, which keeps at least
+    /// `caption_height` rows, and finally the row of the footer.
     pub(crate) fn with_room_for_notice(self, notice_height: u16, caption_height: u16) -> Self {
         let needed = self.console.height.max(notice_height + 1);
         let spare = self.side.height.saturating_sub(caption_height.max(SQUEEZED_SIDE_HEIGHT));
@@ -122,7 +131,8 @@ impl Areas {
         split_top(inside, inside.height.saturating_sub(1)).0
     }
 
-    /// Leaves as many lines as possible to the body. The console has no frame.
+    /// Divides the window for the `Picture` arrangement. To leave as many rows as possible to the body, there is no
+    /// footer, and the console has no frame.
     pub(crate) fn picture(window: Rect, heights: Heights) -> Self {
         let [header, card, body, console] = Layout::vertical([
             Constraint::Length(heights.header),
@@ -134,7 +144,7 @@ impl Areas {
         Self { header, card, body, console, ..Self::default() }
     }
 
-    /// Gives the whole width of a wide, low window to one pane or page.
+    /// Gives the whole width of a wide, short window to one pane or page.
     pub(crate) fn full_width(window: Rect, heights: Heights) -> Self {
         let (rest, footer) = split_top(window, window.height - 1);
         Self { footer, ..Self::picture(rest, Heights { notice: heights.notice.max(1), ..heights }) }
@@ -152,7 +162,7 @@ impl Areas {
             42..54 => 4,
             54.. => 6,
         };
-        // A long result takes lines from the panes rather than losing its end.
+        // A long result gets extra lines at the expense of the panes, up to a quarter of the window.
         let notices = usual_notices.max(heights.notice.min(window.height / 4));
 
         let [header, card, body, console, footer] = Layout::vertical([
@@ -197,16 +207,18 @@ impl PaneAreas {
         Self { peers, buckets, queries, records: below(left), requests: below(queries) }
     }
 
-    /// Puts the lists side by side in the left column of a wide, low window.
+    /// Puts the Peers pane and the routing table side by side in the left column of a wide, short window.
     pub(crate) fn columns(areas: &Areas) -> Self {
         let Areas { side, body, .. } = *areas;
         let (peers, buckets) = split_left(side, side.width.saturating_sub(MIN_LIST_WIDTH).min(side.width / 2));
         Self { peers, buckets, queries: body, records: below(side), requests: below(body) }
     }
 
-    /// Adds the preview of the records, if both lists keep their least heights.
+    /// Adds the preview of the records below the Peers pane and the routing table, if there is room for all three.
     ///
-    /// Spare rows go to the routing table, then to future peers, and then to the `address` rows of the Peers pane.
+    /// `peers` and `table` range from the minimum to the preferred heights of those two panes. Spare rows go first to
+    /// the routing table, and then to the Peers pane. If enough rows remain, the Peers pane also gets `address` rows to
+    /// show this node's address. The preview gets the rest.
     pub(crate) fn with_records(mut self, peers: RangeInclusive<u16>, address: u16, table: RangeInclusive<u16>) -> Self {
         let column = self.peers.union(self.buckets);
         let room = column.height.saturating_sub(MIN_RECORDS_HEIGHT);
@@ -226,7 +238,8 @@ impl PaneAreas {
         self
     }
 
-    /// Shrinks the Queries pane to this height, if that leaves enough room for the preview of the requests.
+    /// Shrinks the Queries pane to `queries_height`, and puts the preview of the requests below it. Does nothing if
+    /// that would leave too few rows for the preview.
     pub(crate) fn with_requests(mut self, queries_height: u16) -> Self {
         if self.queries.height.saturating_sub(queries_height) >= MIN_REQUESTS_HEIGHT {
             (self.queries, self.requests) = split_top(self.queries, queries_height);

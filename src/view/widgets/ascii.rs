@@ -1,10 +1,12 @@
-//! Replaces characters by ASCII, for terminals without UTF-8 and for those that draw lines and marks too wide.
+//! Replaces characters with ASCII, for terminals without UTF-8 and for those that draw lines and symbols too wide.
 
 use ratatui::buffer::Buffer;
 
 use crate::view::Charset;
 
-/// Replaces lines and marks, and all other characters that the terminal cannot show.
+/// Replaces the characters in `buffer` that a terminal with this `charset` cannot show.
+///
+/// Lines and symbols become similar ASCII characters. With `Charset::Ascii`, any other non-ASCII character becomes `?`.
 pub(crate) fn replace(buffer: &mut Buffer, charset: Charset) {
     if charset == Charset::Unicode {
         return;
@@ -23,15 +25,17 @@ pub(crate) fn replace(buffer: &mut Buffer, charset: Charset) {
     }
 }
 
-/// Returns whether a letter is next to another: a single α is a mark.
+/// Returns whether the cell at index `at` holds a letter that is next to another letter. This distinguishes an α in a
+/// Greek word, which is text, from the lone α of the Kademlia parameter, which is a symbol.
 fn is_in_word(buffer: &Buffer, at: usize) -> bool {
     let is_letter =
         |at: usize| buffer.content.get(at).is_some_and(|cell| cell.symbol().starts_with(char::is_alphabetic));
     is_letter(at) && (is_letter(at + 1) || at > 0 && is_letter(at - 1))
 }
 
-/// Returns the ASCII character for one that the views draw. Glyphs that can appear in the same view get different
-/// ones, and the spinner becomes `|/-\`.
+/// Returns the ASCII replacement for a line or symbol that the views draw, or `None` for any other character.
+///
+/// Glyphs that can appear in the same view get different replacements, and the spinner becomes `|/-\`.
 fn ascii_equivalent(c: char) -> Option<char> {
     Some(match c {
         '━' | '▅' | '▆' => '=',

@@ -25,14 +25,16 @@ pub(crate) fn width(count: u16) -> usize {
     usize::from(count + count.saturating_sub(1) / 4)
 }
 
-/// Returns the first `count` bits of a position. The first `shared` of them are bright, and the rest are quiet.
+/// Formats the first `count` bits of a position: the first `shared` bits as normal text, and the rest as secondary
+/// text.
 pub(crate) fn with_shared_prefix(theme: &Theme, position: &Position, shared: u16, count: u16) -> Vec<Span<'static>> {
     let mut bright = format_bits(position.bytes(), count);
     let rest = bright.split_off(width(shared.min(count)));
     vec![Span::raw(bright), Span::styled(rest, theme.quiet)]
 }
 
-/// Formats the start of a position as [`format_bits`] does, with an ellipsis unless that is the whole ID.
+/// Formats the first `count` bits of a position, followed by an ellipsis if that is fewer than the `id_bits` of a whole
+/// ID.
 pub(crate) fn format_start(position: &Position, count: u16, id_bits: u16) -> String {
     match IdSpace::new(id_bits) {
         Some(ids) if count >= id_bits => ids.format(ids.id_of(position)),
@@ -54,8 +56,11 @@ pub(crate) fn format_bucket_distances(ids: IdSpace, cpl: u16) -> String {
     }
 }
 
-/// Returns the prefix of all positions that share exactly `cpl` bits with `center`: those bits, and one that differs.
-/// In short `ids`, an `x` stands for each further bit.
+/// Returns the prefix of all positions that share exactly `cpl` bits with `center`: the shared bits, followed by the
+/// first bit that differs.
+///
+/// If the network has short IDs (`ids`), an `x` stands for each remaining bit. For example, a center of `1010` and a
+/// `cpl` of 1 give `11xx`.
 pub(crate) fn subtree_prefix(theme: &Theme, center: &Position, cpl: u16, ids: Option<IdSpace>) -> Vec<Span<'static>> {
     let position = center.flipped(cpl);
     let Some(ids) = ids else { return with_shared_prefix(theme, &position, cpl, cpl + 1) };

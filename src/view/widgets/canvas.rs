@@ -21,9 +21,9 @@ use crate::{
 pub struct FrameInfo {
     /// How far the open page can be scrolled, in lines. The length of a page is only known once it is drawn.
     pub max_scroll: u16,
-    /// How far the wheel can scroll each of the other areas.
+    /// How far the mouse wheel can scroll each area other than the page, such as the notices.
     pub scroll_limits: ScrollOffsets,
-    /// If two click targets overlap, the later one is on top.
+    /// The clickable areas, in drawing order. If two overlap, the later one gets the click.
     pub click_targets: Vec<(Rect, ClickTarget)>,
     /// Whether the frame has a spinner, and must be drawn again soon even if no event arrives.
     pub is_animated: bool,
@@ -42,7 +42,7 @@ impl FrameInfo {
 pub(crate) struct LegendEntry {
     pub(super) glyph: Span<'static>,
     pub(super) meaning: String,
-    /// Replaces the meaning if the whole legend does not fit otherwise.
+    /// A shorter wording of `meaning`, which is used if the whole legend does not fit otherwise.
     pub(super) short_meaning: String,
 }
 
@@ -50,13 +50,15 @@ pub(crate) struct Canvas<'a, 'b> {
     pub(crate) frame: &'a mut Frame<'b>,
     pub(crate) layout: Layout,
     pub(crate) drawn: FrameInfo,
-    /// The rows of the panes that a longer caption or result would take away.
+    /// The number of rows that the body has now, but would lose if the console had to show a long result. The map does
+    /// not count on these rows when it chooses its layout.
     pub(crate) borrowed_rows: u16,
-    /// Whether the picture has too few rows to show all that matters.
+    /// Whether a picture had too few rows for its essential content. In the `CaptionColumn` arrangement, the user is
+    /// then asked to make the window taller.
     pub(crate) lacks_rows: bool,
     /// Whether the header has shown this node's address, so that the Peers pane need not.
     pub(crate) has_own_address: bool,
-    /// The meaning of each glyph that has been drawn, with the area of its pane. `?` lists them.
+    /// The legend entries of the glyphs drawn so far, each with the area of its pane. The `?` overlay lists them.
     pub(crate) glyphs: Vec<(Rect, LegendEntry)>,
 }
 
@@ -88,7 +90,8 @@ impl<'a, 'b> Canvas<'a, 'b> {
         rest
     }
 
-    /// Writes spans from a cell to the right, replacing the styles there. Nothing is written outside of `clip`.
+    /// Writes spans on one line, starting at (`x`, `y`) and replacing the existing styles. Nothing is written outside
+    /// of `clip`.
     ///
     /// Returns the area of the text.
     pub(crate) fn print(&mut self, clip: Rect, x: u16, y: u16, spans: &[Span]) -> Rect {
@@ -104,7 +107,8 @@ impl<'a, 'b> Canvas<'a, 'b> {
         Rect::new(x, y, end - x, 1)
     }
 
-    /// Replaces all styles in an area. Reversing several colors instead would produce stripes.
+    /// Gives all cells in an area the same style, discarding their colors. If the colors were kept, a highlight in
+    /// reverse video would turn them into a striped background.
     pub(crate) fn replace_style(&mut self, area: Rect, style: Style) {
         self.frame.buffer_mut().set_style(area, Style::reset().patch(style));
     }

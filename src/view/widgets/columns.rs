@@ -23,7 +23,7 @@ const POINTER: &str = "›";
 
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(crate) struct Column {
-    /// The name in [`Columns::hide_first`], which is also the default title.
+    /// Identifies the column in calls such as [`Columns::hide_first`]. It is also the default title.
     name: &'static str,
     title: Cow<'static, str>,
     /// The column is hidden if less than this width is available.
@@ -64,7 +64,7 @@ impl Column {
         Self { title: sorted_title(sort, column, &self.title).into(), ..self }
     }
 
-    /// Sets the width, which is otherwise that of the name.
+    /// Sets a fixed width. By default, a column is as wide as its name.
     pub(crate) fn width(self, width: usize) -> Self {
         Self { min_width: to_u16(width), max_width: to_u16(width), ..self }
     }
@@ -88,7 +88,7 @@ impl Column {
     }
 }
 
-/// Returns the title of a column that the list can be sorted by, with an arrow if it is.
+/// Returns `title`, followed by an arrow for the sort direction if the list is currently sorted by `column`.
 pub(crate) fn sorted_title<C: SortColumn>(sort: Sort<C>, column: C, title: &str) -> String {
     let arrow = sort.is_ascending(column).map(|is_ascending| if is_ascending { "▲" } else { "▼" });
     format!("{title}{}", arrow.unwrap_or_default())
@@ -108,7 +108,7 @@ fn fit(columns: &[Column], total_width: u16) -> Vec<u16> {
     for (rank, &index) in by_priority.iter().enumerate() {
         let min_width = if rank == 0 { columns[index].min_width.min(total_width) } else { columns[index].min_width };
         if min_width >= remaining {
-            // A less important column must not take the space of a more important one.
+            // Hide all remaining columns too, even if one would fit, because they are less important.
             break;
         }
         widths[index] = min_width;
@@ -125,16 +125,16 @@ fn fit(columns: &[Column], total_width: u16) -> Vec<u16> {
     widths
 }
 
-/// The place of a column that is shown.
+/// The layout of a visible column. `index` is its position among all columns, including hidden ones.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 struct Placement {
     index: usize,
     width: u16,
-    /// Whether the column needs a second blank before it, because its title would read as part of the previous one.
+    /// Whether the column needs a second space before it, so that its title does not run into the previous title.
     is_indented: bool,
 }
 
-/// Like [`fit`], but also keeps two blanks between neighboring titles.
+/// Lays out the visible columns with [`fit`], reserving room for at least two spaces between neighboring titles.
 fn place(columns: &[Column], total_width: u16) -> Vec<Placement> {
     let fills = |column: &Column, width: u16| text::width(&column.title) >= usize::from(width);
     let mut reserved = 0;
@@ -207,7 +207,7 @@ impl Cell for KeyText {
 
 type CellRenderer<'a, T> = Box<dyn Fn(&T, usize, Style) -> Text<'static> + 'a>;
 
-/// The columns of a table from left to right, each with what it shows of a row `T`.
+/// The columns of a table from left to right, each with a function that renders its cell for a row of type `T`.
 pub(crate) struct Columns<'a, T> {
     style: Box<dyn Fn(&T) -> Style + 'a>,
     specs: Vec<Column>,
@@ -219,7 +219,7 @@ impl<'a, T> Columns<'a, T> {
         Self::styled(|_| Style::new())
     }
 
-    /// Starts a table whose rows have styles.
+    /// Creates a table without columns, in which `style` chooses the style of each row's plain text.
     pub(crate) fn styled(style: impl Fn(&T) -> Style + 'a) -> Self {
         Self { style: Box::new(style), specs: Vec::new(), cells: Vec::new() }
     }
@@ -231,7 +231,8 @@ impl<'a, T> Columns<'a, T> {
         self
     }
 
-    /// Names the columns in the order in which a narrow table hides them. The others follow from right to left.
+    /// Sets the order in which columns are hidden when the table is too narrow, starting with the first of `names`.
+    /// Columns that are not listed are hidden after these, from right to left.
     pub(crate) fn hide_first(mut self, names: &[&str]) -> Self {
         for (name, priority) in names.iter().rev().zip(1..) {
             let column = self.specs.iter_mut().find(|column| column.name == *name).expect("the table has this column");
@@ -242,7 +243,7 @@ impl<'a, T> Columns<'a, T> {
         self
     }
 
-    /// Returns the width of a column in an area, 0 if it is left out.
+    /// Returns the width that the column `name` gets when the table is drawn in `area`, or 0 if it is hidden.
     pub(crate) fn width(&self, name: &str, area: Rect) -> usize {
         let mut placements = place(&self.specs, area.width.saturating_sub(2)).into_iter();
         placements
@@ -260,7 +261,7 @@ impl<'a, T> Columns<'a, T> {
         self.join_cells(total_width, |index, width| self.cells[index](item, width, style))
     }
 
-    /// Joins cells to a line, each as wide as its column.
+    /// Joins cells into a line, padding or truncating each to the width of its column.
     fn join_cells(&self, total_width: u16, cell: impl Fn(usize, usize) -> Text<'static>) -> Line<'static> {
         let mut spans: Vec<Span> = Vec::new();
         for Placement { index, width, is_indented } in place(&self.specs, total_width) {
@@ -300,7 +301,7 @@ impl<'a, T> Columns<'a, T> {
         };
         let header = widgets::Row::new(placements.iter().map(title)).style(theme.quiet);
 
-        // The first line of the pointer column is beside the header.
+        // The pointer column starts with an empty line, to skip the row of column titles.
         let mut pointer_lines = vec![Line::default()];
         let mut table_rows = Vec::with_capacity(rows.len());
         for (row, item) in rows {
@@ -320,7 +321,7 @@ impl<'a, T> Columns<'a, T> {
             pointer_lines.push(Line::styled(if selection.is_some() { POINTER } else { " " }, theme.strong_accent));
             pointer_lines.extend((1..height).map(|_| Line::default()));
             if selection == Some(theme.selected) {
-                // Reversing cells of different colors would produce stripes.
+                // The selection uses reverse video, which would turn differently colored cells into stripes.
                 cells = cells.into_iter().map(without_colors).collect();
             }
             table_rows.push(widgets::Row::new(cells).height(height).style(selection.unwrap_or_default()));

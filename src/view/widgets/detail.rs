@@ -17,7 +17,7 @@ use crate::{
     view::Scene,
 };
 
-/// From this height on, blank lines separate the sections even if not all lines fit.
+/// An area at least this tall keeps the blank lines between its sections, even if the content then has to scroll.
 const MIN_SPACIOUS_HEIGHT: u16 = 16;
 
 pub(crate) struct Detail {
@@ -27,9 +27,10 @@ pub(crate) struct Detail {
 }
 
 impl Detail {
-    /// Draws a divider with the title, and the lines below it. `area` reaches from one side of the frame to the other.
+    /// Draws a divider with the title, and the lines below it. `area` must span the inside of the pane's frame.
     ///
-    /// `list_note` counts the hidden rows of the list above. Returns the legend, and how many lines are hidden.
+    /// `list_note` is written at the right end of the divider, and says how many rows of the list above are out of
+    /// view. Returns the legend, and which of the detail's own lines are out of view.
     pub(crate) fn draw(self, canvas: &mut Canvas, area: Rect, scene: &Scene, list_note: &str) -> (Legend, Overflow) {
         let Self { title, mut lines, legend } = self;
         let note_width = if list_note.is_empty() { 0 } else { text::width(list_note) + 3 };
@@ -41,7 +42,7 @@ impl Detail {
 
         let (_, body) = split_top(area, 1);
         let height = usize::from(body.height);
-        // A low area has no lines to spare between its sections.
+        // If the content overflows a short area, drop the blank lines between its sections.
         if lines.len() > height && body.height < MIN_SPACIOUS_HEIGHT {
             lines.retain(|line| !line.spans.is_empty());
         }

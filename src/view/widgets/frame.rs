@@ -20,7 +20,7 @@ use crate::{
     view::{Charset, Scene},
 };
 
-/// In a small window, a pane that is lower than this has no frame, because its rows matter more.
+/// In a small window, a pane that is shorter than this has no frame, which leaves two more rows for its content.
 const MIN_FRAMED_HEIGHT: u16 = 5;
 const TITLE_SEPARATOR: &str = " · ";
 
@@ -33,7 +33,7 @@ impl Legend {
         self.push_span(Span::styled(glyph, style), meaning);
     }
 
-    /// Adds an entry, unless its glyph already has one.
+    /// Adds an entry, unless the legend already explains this glyph.
     pub(crate) fn push_span(&mut self, glyph: Span<'static>, meaning: impl Into<String>) {
         let meaning = meaning.into();
         self.push_entry(LegendEntry { glyph, short_meaning: meaning.clone(), meaning });
@@ -66,7 +66,8 @@ impl Legend {
         self
     }
 
-    /// Lets `?` explain the glyphs in `area`. Words and keys need no explanation.
+    /// Registers the entries as the glyphs of `area`, so that the `?` overlay can list them. Entries whose glyph is a
+    /// word or a keyboard shortcut, such as `;`, are skipped.
     pub(crate) fn register(&self, canvas: &mut Canvas, area: Rect) {
         let is_word = |glyph: &Span| glyph.content.contains(|c: char| c.is_ascii_alphabetic() || c == ';');
         let entries = self.0.iter().filter(|entry| !is_word(&entry.glyph));
@@ -96,9 +97,10 @@ impl Legend {
         self.0.iter().map(|entry| (&entry.glyph, entry.meaning.as_str()))
     }
 
-    /// Returns as many entries as fit into `width` columns. An ellipsis stands for the others, which `?` explains.
+    /// Returns a line with as many entries as fit into `width` columns, using the short meanings if necessary. An
+    /// ellipsis stands for omitted entries, which the `?` overlay still lists.
     pub(crate) fn to_line(&self, scene: &Scene, width: usize) -> Line<'static> {
-        // A single period would look like another glyph.
+        // In ASCII, `…` would be replaced with a single period, which would look like one of the glyphs.
         let ellipsis = if scene.theme.charset == Charset::Unicode { " … " } else { " ... " };
 
         let entry_width = |glyph: &Span, meaning: &str| glyph.width() + text::width(meaning) + 3;
@@ -130,7 +132,8 @@ pub(crate) fn has_focus(scene: &Scene, pane: Pane) -> bool {
     !scene.ui.focus().is_at_prompt() && scene.ui.pane() == pane && scene.ui.top_page().is_none()
 }
 
-/// Returns the line of the pane in which its selected row was clicked. The row stays in that line.
+/// Returns the line of the pane at which the user clicked the selected row, if it was selected with the mouse. Lists
+/// keep the row on that line, so that it does not move away from the mouse pointer.
 pub(crate) fn clicked_line(scene: &Scene, pane: Pane) -> Option<u16> {
     if scene.ui.pane() == pane { scene.ui.clicked_line() } else { None }
 }
@@ -140,7 +143,9 @@ pub(crate) fn filter<'a>(scene: &Scene<'a>, pane: Pane) -> Option<&'a str> {
     Some(scene.ui.filter_for(pane)).filter(|filter| !filter.is_empty())
 }
 
-/// Returns the style of a row if it is selected. An open bucket counts as selected, along with one of its peers.
+/// Returns the style that highlights a row, or `None` if the row is not selected or a page is open.
+///
+/// A bucket that has been opened to list its peers stays highlighted while one of those peers is selected.
 pub(crate) fn selection_style(scene: &Scene, pane: Pane, row: Row) -> Option<Style> {
     let Scene { ui, theme, .. } = *scene;
     let is_selected = ui.selected_row(pane) == Some(row);
@@ -189,7 +194,7 @@ pub(crate) fn fits_title(width: u16, parts: impl Iterator<Item = Part>) -> bool 
     used <= title_width(width) + separator
 }
 
-/// Returns the columns of a frame's top border that remain between the corners and their blanks.
+/// Returns the width available for a title in a frame's top border: all but the corners and a space on each side.
 fn title_width(frame_width: u16) -> usize {
     usize::from(frame_width).saturating_sub(4)
 }
@@ -244,7 +249,7 @@ pub(crate) fn draw_legend(canvas: &mut Canvas, area: Rect, scene: &Scene, legend
     draw_statistics(canvas, area, scene, legend, overflow);
 }
 
-/// Like [`draw_legend`], for entries that `?` does not list.
+/// Like [`draw_legend`], but does not add the entries to the `?` overlay. This suits counts and other statistics.
 pub(crate) fn draw_statistics(canvas: &mut Canvas, area: Rect, scene: &Scene, legend: &Legend, overflow: Overflow) {
     if !is_framed(canvas, area) || area.width < 20 {
         return;
@@ -260,7 +265,8 @@ pub(crate) fn draw_statistics(canvas: &mut Canvas, area: Rect, scene: &Scene, le
     canvas.print(border, hint_x, y, &[Span::styled(hint, scene.theme.quiet)]);
 }
 
-/// Draws a horizontal rule with an optional title in the first line of `area`. In a frame, it joins both sides.
+/// Draws a horizontal rule with an optional title in the first line of `area`. If `area` is inside a frame, the rule is
+/// connected to the side borders with `├` and `┤`.
 pub(crate) fn draw_divider(canvas: &mut Canvas, area: Rect, scene: &Scene, title: Vec<Span>) {
     if area.is_empty() {
         return;
@@ -297,7 +303,7 @@ pub(crate) fn draw_note_on_divider(canvas: &mut Canvas, area: Rect, scene: &Scen
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) enum Searched {
     All,
-    /// The list is too long to be searched for every frame.
+    /// Only the rows near the selection, because the list is too long to search on every redraw.
     AroundSelection,
 }
 
@@ -307,7 +313,7 @@ impl Searched {
     }
 }
 
-/// Says that no row matches the filter. `noun` names one row.
+/// Draws the message that no row matches the filter. `noun` says what a row is, such as "peer".
 pub(crate) fn draw_no_match(canvas: &mut Canvas, area: Rect, scene: &Scene, noun: &str, searched: Searched) {
     let scope = match searched {
         Searched::All => "",

@@ -1,4 +1,5 @@
-//! The layout of a frame, which `view.rs` chooses, and what follows from it for the panes.
+//! The size classes of the window and the arrangements of the screen. `view.rs` chooses a `Layout` on every redraw, and
+//! the panes consult it to adapt what they draw.
 
 use ratatui::layout::{Rect, Size};
 
@@ -6,7 +7,7 @@ use crate::{ui::Pane, view::Scene};
 
 /// The smallest window that shows all panes at once.
 pub(crate) const MIN_SIZE_FOR_ALL_PANES: Size = Size::new(80, 20);
-/// A window that is too low for that has two columns from this size on.
+/// The smallest window that gets two columns if it is shorter than `MIN_SIZE_FOR_ALL_PANES`.
 const MIN_SIZE_FOR_COLUMNS: Size = Size::new(110, 12);
 /// The smallest window that shows anything but a request to enlarge it.
 const MIN_SIZE: Size = Size::new(20, 5);
@@ -56,7 +57,7 @@ pub(crate) struct Layout {
 }
 
 impl Layout {
-    /// Returns the layout of a drawing without a screen around it.
+    /// Returns the layout for content that is drawn on its own rather than on the screen, such as an exported diagram.
     pub(crate) fn for_figure(area: Rect) -> Self {
         Self { arrangement: Arrangement::Presentation, class: WindowClass::new(area), picture: None }
     }
@@ -69,12 +70,13 @@ impl Layout {
         self.arrangement == Arrangement::Tabs
     }
 
-    /// Returns whether even a caption or a pane of few rows gets a frame.
+    /// Returns whether the caption and very short panes get frames too. Small windows omit these frames to save rows.
     pub(crate) fn frames_everything(self) -> bool {
         self.class == WindowClass::Large || self.has_columns()
     }
 
-    /// Returns whether sentences and titles give way to the peers of a lookup.
+    /// Returns whether rows are so scarce that a lookup's narration and column titles should be cut to show more of its
+    /// peers.
     pub(crate) fn puts_peers_first(self, scene: &Scene) -> bool {
         self.has_columns() || self.has_tabs() && !scene.ui.is_presenting()
     }

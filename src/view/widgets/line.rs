@@ -25,7 +25,8 @@ pub(crate) fn part(priority: u8, text: impl Into<String>, style: Style) -> Part 
     Part { priority, spans: vec![Span::styled(text.into(), style)] }
 }
 
-/// Joins as many parts as fit into `width` columns, in their order. The last remaining part is truncated if necessary.
+/// Joins parts with `separator`, keeping their order, and drops the least important ones until the line fits into
+/// `width` columns. If only one part is left and it is still too wide, it is truncated.
 pub(crate) fn fit(mut parts: Vec<Part>, separator: &Span<'static>, width: usize) -> Line<'static> {
     let mut used: usize = parts.iter().map(|part| part.width() + separator.width()).sum();
     while used > width + separator.width() && parts.len() > 1 {
@@ -73,7 +74,8 @@ pub(crate) fn wrap(spans: &[Span], width: usize, max_lines: usize) -> Vec<Line<'
     for wrapped in text::wrap_limited(paragraph.trim_end(), width, max_lines) {
         let mut line = Line::default();
         for character in wrapped.chars() {
-            // Wrapping drops the blank at each line break. It may add an ellipsis, which keeps the previous style.
+            // Find the character in the original spans to recover its style, skipping the spaces that wrapping has
+            // dropped. An ellipsis added by wrapping is not found there, and keeps the previous style.
             style = styled_chars.find(|(original, _)| *original == character).map_or(style, |(_, style)| style);
             match line.spans.last_mut() {
                 Some(span) if span.style == style => span.content.to_mut().push(character),

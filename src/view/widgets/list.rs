@@ -19,7 +19,7 @@ pub(crate) struct RowWindow<T> {
 pub(crate) struct Overflow {
     pub(crate) above: bool,
     pub(crate) below: bool,
-    /// The number of those rows, if it is known without walking the list.
+    /// The total number of rows that are not visible, if it is known without walking the list.
     pub(crate) hidden: Option<usize>,
 }
 

@@ -87,7 +87,8 @@ impl SpanBuilder<'_> {
         CaptionSpan { text: text.to_owned(), emphasis: self.emphasis_depth > 0, code: false, link: self.link.clone() }
     }
 
-    /// Copies the source up to `start`, and continues at `end`. Web addresses in the copied text become links.
+    /// Adds the pending text before `start` to the spans, and then skips the markup in `start..end`. Web addresses in
+    /// the added text become links.
     fn skip(&mut self, start: usize, end: usize) {
         let text = self.source.get(self.offset..start).unwrap_or_default();
         for piece in LinkFinder::new().kinds(&[LinkKind::Url]).spans(text) {

@@ -12,11 +12,14 @@ use kadscope_engine::{
 
 /// A sentence lists at most this many peers by name, and otherwise gives their number.
 pub(crate) const MAX_NAMED: usize = 4;
-/// A claimed name is left out rather than cut to fewer columns than this.
+/// The minimum width to which a *claim*, the name that a peer has given itself, is truncated. With less room, the claim
+/// is omitted.
 const MIN_CLAIM_WIDTH: usize = 4;
-/// A long name takes no more than this from the other columns of a table.
+/// The maximum width that a table adds to its peer column for claims, so that a long name cannot crowd out the other
+/// columns.
 const MAX_CLAIMS_WIDTH: usize = 11;
-/// A column gets its width from the names of this many peers, so that a frame costs the same in any network.
+/// The maximum number of peers per list whose claims are measured to size a column. The limit keeps redrawing fast in a
+/// large network.
 const MAX_MEASURED_PEERS: usize = 256;
 
 /// What the screen calls a peer, such as `n7`, `YAFq56` or `YAFq56 (carol)`.
@@ -51,7 +54,7 @@ impl Label {
         Self { id, claim: claim(scene, peer).map(str::to_owned) }
     }
 
-    /// Like [`Self::full_unmarked`], but marks this node as such.
+    /// Like [`Self::full_unmarked`], but appends "(this node)" to the label of the local node.
     pub(crate) fn full(scene: &Scene, peer: &PeerId) -> Self {
         let label = Self::full_unmarked(scene, peer);
         if *peer == scene.state.session.peer {
@@ -82,7 +85,8 @@ impl fmt::Display for Label {
     }
 }
 
-/// Returns the name that a peer has given itself with `--name`. Web pages get published, so they have only IDs.
+/// Returns the name that a peer has given itself with `--name`. Exported web pages omit these names, because they may
+/// be published.
 fn claim<'a>(scene: &Scene<'a>, peer: &PeerId) -> Option<&'a str> {
     if scene.ui.is_web_page() {
         return None;
@@ -102,7 +106,8 @@ pub(crate) fn claims_width(scene: &Scene) -> usize {
     names.map(claim_width).max().unwrap_or(0).min(MAX_CLAIMS_WIDTH)
 }
 
-/// Returns what a command calls a peer: the name of its demo node, or else the end of its peer ID.
+/// Returns the identifier by which the user can refer to a peer in a command: the name of its demo node, such as `n7`,
+/// or else the end of its peer ID.
 pub(crate) fn id(scene: &Scene, peer: &PeerId) -> String {
     scene.demo.shown_name(peer)
 }
@@ -122,7 +127,8 @@ pub(crate) fn render(scene: &Scene, message: &Message) -> String {
     scene.state.label_key_in(message).with_names(|peer| Some(short(scene, peer)))
 }
 
-/// Like [`render`], but chosen IDs stay binary, as in a script's output.
+/// Like [`render`], but for the result of a command. If the user has chosen the IDs of the demo nodes, the nodes are
+/// always named in binary (`1010` rather than `n10`), as in a script's output.
 pub(crate) fn render_result(scene: &Scene, message: &Message) -> String {
     let label = |peer: &PeerId| Label { id: scene.demo.short_name(peer), ..Label::short(scene, peer) };
     scene.state.label_key_in(message).with_names(|peer| Some(label(peer).to_string()))
@@ -134,12 +140,12 @@ pub(crate) fn quoted_key(scene: &Scene, key: &Key, max_width: usize) -> String {
     if label.starts_with('"') { label } else { format!("“{label}”") }
 }
 
-/// Returns the short names of up to `limit` peers, and the number of the others.
+/// Lists the short names of up to `limit` peers, and counts the rest, as in `n1, n2 and 3 more`.
 pub(crate) fn format_list(scene: &Scene, peers: &[PeerId], limit: usize) -> String {
     list_names(peers.iter().map(|peer| short(scene, peer)), limit, 0)
 }
 
-/// Lists a few peers by name, or gives the number of many.
+/// Lists peers by name, as in `n1, n2 and n3`. With more than `MAX_NAMED` peers, returns a count such as `7 peers`.
 pub(crate) fn in_sentence(scene: &Scene, peers: &[PeerId]) -> String {
     if peers.len() > MAX_NAMED {
         return format_peer_count(peers.len());
@@ -158,7 +164,8 @@ pub(crate) fn with_this_node(scene: &Scene, nodes: &[PeerId], own_name: &str) ->
     }
 }
 
-/// Returns what a provider record points to: "you", the ID of the only provider, or else "a provider".
+/// Names the provider in a phrase about a provider record, such as "points to n7". The result is "you" or an ID if
+/// there is exactly one provider, and otherwise "a provider".
 pub(crate) fn pointee(scene: &Scene, only_provider: Option<PeerId>) -> String {
     only_provider.map_or_else(|| "a provider".to_owned(), |peer| Label::short_or_you(scene, &peer).id)
 }
@@ -171,7 +178,7 @@ fn join_with_and(names: &[String]) -> String {
     }
 }
 
-/// Returns the width of the longest name of a demo node, or of the title "peer".
+/// Returns the width of a column of demo node names, which fits both the longest name and the title "peer".
 pub(crate) fn demo_name_width(scene: &Scene) -> usize {
     let last = scene.demo.nodes.indices().next_back();
     last.map_or(0, |index| scene.demo.node_name(index).len()).max("peer".len())

@@ -1,4 +1,4 @@
-//! A notice as wrapped lines after the glyph for its tone.
+//! Formats a notice as wrapped lines, with a leading glyph for its tone: typed input, a success or a problem.
 
 use super::{line, text};
 use crate::view::theme::Theme;
@@ -8,7 +8,8 @@ use ratatui::{
     text::{Line, Span},
 };
 
-/// Wraps a notice into at most `max_lines` lines, after the glyph for its tone.
+/// Wraps a notice into at most `max_lines` lines. The first line starts with the glyph for `tone`, and the others are
+/// indented.
 pub(crate) fn notice_lines(
     theme: &Theme,
     message: &str,

@@ -1,4 +1,4 @@
-//! Builds the lines of a page from titles, paragraphs and labeled facts.
+//! Builds the lines of a page from headings, paragraphs and fields. A field is a label with a value beside it.
 
 use std::{fmt::Display, ops::Range};
 
@@ -13,13 +13,14 @@ use crate::{
     view::{Scene, Theme},
 };
 
-/// The width of the labels of facts, unless the page is very narrow.
+/// The width of the label column of fields. A narrow page limits it to a third of its own width.
 pub(crate) const LABEL_WIDTH: usize = 22;
 
-/// The width of the labels in a detail area.
+/// The width of the label column in a detail area, which describes the selected row of a list.
 const COMPACT_LABEL_WIDTH: usize = 12;
 
-/// What a view has to say before anything else.
+/// The opening paragraph of a page, detail area or overlay, which states its main point, such as "This node is not
+/// listening."
 pub(crate) struct Answer {
     /// One sentence, which is shown in bold.
     pub(crate) headline: String,
@@ -51,13 +52,14 @@ impl PageWriter {
         Self { label_width: COMPACT_LABEL_WIDTH, ..Self::new(scene, width) }
     }
 
-    /// Adds an answer as one paragraph.
+    /// Adds an answer as one paragraph: its headline in bold, followed by its explanation.
     pub(crate) fn answer(&mut self, answer: &Answer) {
         let headline = text::escape(&answer.headline);
         let paragraph = format!("{headline} {}", text::escape(&answer.explanation));
         let mut bold_left = headline.chars().filter(|c| *c != ' ').count();
         for mut bold in text::wrap(paragraph.trim_end(), self.width) {
-            // Blanks are not counted, because wrapping drops some of them.
+            // Find where the bold headline ends in this line by counting characters. Spaces are not counted, because
+            // wrapping drops some of them.
             let mut printed = bold.char_indices().filter(|(_, c)| *c != ' ');
             let end = printed.nth(bold_left).map_or(bold.len(), |(offset, _)| offset);
             let rest = bold.split_off(end);
@@ -125,7 +127,7 @@ impl PageWriter {
         self.labeled(term, self.theme.accent, text::wrap_escaped(explanation, self.value_width()));
     }
 
-    /// Adds a fact if there is a value.
+    /// Adds a field, unless `value` is `None`.
     pub(crate) fn optional_field(&mut self, label: &str, value: Option<impl Display>) {
         if let Some(value) = value {
             self.field(label, &value.to_string());

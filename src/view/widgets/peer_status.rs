@@ -96,7 +96,7 @@ pub(crate) fn dialable_address(peer: &Peer) -> Option<&Multiaddr> {
     peer.addresses.iter().find(|address| Way::from_address(address) == Way::Spoken)
 }
 
-/// Returns the time until an announcement expires, in at most six columns.
+/// Formats the time until an mDNS announcement expires, in at most six columns.
 pub(crate) fn format_time_left(scene: &Scene, announcement: &ReceivedAnnouncement) -> String {
     match text::format_age(scene.now, announcement.expires_at) {
         Some(remaining) => remaining,
@@ -105,8 +105,10 @@ pub(crate) fn format_time_left(scene: &Scene, announcement: &ReceivedAnnouncemen
     }
 }
 
-/// Returns the status of a peer. It follows the node's connections, and not the flag in the routing table, which
-/// libp2p-kad can leave set after a connection has closed.
+/// Returns the connection status of a peer.
+///
+/// The status is based on this node's actual connections. The routing table's own "connected" flag is not used, because
+/// libp2p-kad can leave it set after a connection has closed.
 pub(crate) fn status(scene: &Scene, peer: &PeerId) -> PeerStatus {
     scene.state.peers.get(peer).map_or(PeerStatus::Known, |peer| peer.status)
 }

@@ -8,7 +8,8 @@ use crate::{script::Spotlight, ui::Pane, view::Scene};
 /// The smallest window in which a picture has enough room beside the other panes.
 const MIN_SIZE_FOR_SHARING: Size = Size::new(110, 30);
 
-/// Returns the pane that a script's caption is about, if the window is so small that it replaces the others.
+/// Returns the pane that a script's caption is about, if that pane should replace the others because the window is too
+/// small to share.
 pub(crate) fn enlarged_pane(scene: &Scene, window: Rect) -> Option<Pane> {
     let ui = scene.ui;
     let script = ui.shown_script()?;
@@ -20,7 +21,7 @@ pub(crate) fn enlarged_pane(scene: &Scene, window: Rect) -> Option<Pane> {
         return Some(Pane::Queries);
     }
     match scene.spotlight? {
-        // The tour opens with the screen that the user will work with.
+        // The tour's first slide keeps all panes visible, to introduce the screen that the user will work with.
         Spotlight::Map if script.is_offered_tour() && window.height >= MIN_SIZE_FOR_ALL_PANES.height => None,
         Spotlight::BucketsAndQueries | Spotlight::PeersAndQueries | Spotlight::All => None,
         Spotlight::Peers => Some(Pane::Peers),

@@ -1,4 +1,4 @@
-//! A message that names commands. They are drawn in the accent color, or between backticks where there is no color.
+//! Messages that mention commands. The commands are drawn in the accent color, or between backticks without color.
 
 use ratatui::{
     layout::Rect,
@@ -12,7 +12,10 @@ use super::{
 };
 use crate::view::Scene;
 
-/// Only kadscope's own words are read as markup, so text from peers and users cannot pose as a command.
+/// A message made of plain text and commands.
+///
+/// Backticks mark a command only in text that kadscope itself has written, so text from peers and users cannot pose as
+/// a command.
 #[derive(Default)]
 pub(crate) struct Prose(Vec<Piece>);
 
@@ -27,7 +30,8 @@ impl Prose {
         Self::default().markup(markup)
     }
 
-    /// Parses a sentence of the engine. It must not quote a peer or the user.
+    /// Like [`Self::new`], for text that is built at run time, such as a hint from the engine. `markup` must not
+    /// contain text from a peer or the user.
     pub(crate) fn trusted(markup: &str) -> Self {
         Self::default().parse(markup)
     }

@@ -12,7 +12,8 @@ use super::{canvas::Canvas, line, text};
 use crate::view::{Scene, Theme};
 use kadscope_engine::state::{Peer, requests::ActivitySample, time_series::SAMPLE_INTERVAL};
 
-/// The highest bar leaves a gap to the line above.
+/// The bars of a sparkline, in ascending height. The tallest does not fill its cell, so it never touches the line
+/// above.
 const BARS: [&str; 5] = ["▂", "▃", "▄", "▅", "▆"];
 const BASELINE: &str = "▁";
 
@@ -20,7 +21,8 @@ const MIN_CHART_WIDTH: usize = 10;
 const MAX_CHART_WIDTH: usize = 36;
 /// The width of the latest value and its unit, which are shown next to their chart.
 const VALUE_WIDTH: usize = 11;
-/// Peers are pinged every 15 seconds, so a ping time stands for this many columns.
+/// The maximum number of columns over which a ping time is repeated. Peers are pinged only every 15 seconds, so the
+/// chart would otherwise have gaps.
 const COLUMNS_PER_PING: usize = 4;
 
 struct Chart {
@@ -37,7 +39,7 @@ enum MetricKind {
     Counter,
     /// A duration in microseconds, which stays the same until the next sample.
     Micros,
-    /// A level with this unit, which stays the same until the next sample.
+    /// A quantity that stays the same until the next sample. The string is its unit, such as "peers".
     Gauge(&'static str),
 }
 
@@ -54,7 +56,7 @@ pub(crate) fn sparkline(theme: &Theme, values: &[Option<u64>], style: Style) -> 
     values.iter().map(bar).collect()
 }
 
-/// Returns a chart of a peer's ping times, followed by the time that its highest bar stands for.
+/// Returns a chart of a peer's recent ping times, followed by their maximum, or `None` if there are no recent pings.
 pub(crate) fn ping_chart(scene: &Scene, peer: &Peer, columns: usize) -> Option<Line<'static>> {
     let samples: Vec<Option<&Duration>> = peer.rtt_history.recent(scene.now, columns).collect();
     let longest = samples.iter().flatten().max()?;
@@ -109,7 +111,7 @@ fn chart_spans(scene: &Scene, chart: &Chart, width: usize) -> Vec<Span<'static>>
     spans
 }
 
-/// Returns a chart's values for the last columns.
+/// Returns a chart's value for each of the last `columns` intervals, oldest first.
 fn chart_values(scene: &Scene, chart: &Chart, columns: usize) -> Vec<Option<u64>> {
     let pulse = &scene.state.requests.activity;
     let mut last = pulse.last_before(scene.now, columns).and_then(chart.sample);
@@ -120,7 +122,7 @@ fn chart_values(scene: &Scene, chart: &Chart, columns: usize) -> Vec<Option<u64>
         samples.push(last);
     }
 
-    // The chart of a new session starts at the right edge.
+    // A new session has fewer intervals than columns. Pad on the left, so that the newest value is at the right edge.
     let mut values = vec![None; columns.saturating_sub(samples.len())];
     values.extend(samples);
     values

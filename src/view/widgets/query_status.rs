@@ -16,7 +16,7 @@ const SPINNER: [&str; 8] = ["⠋", "⠙", "⠹", "⠸", "⠼", "⠴", "⠦", "�
 
 const SPINNER_INTERVAL: Duration = Duration::from_millis(100);
 
-/// A row names at most this many peers of the next step.
+/// The summary of a paused query names at most this many of the peers that its next step will contact.
 const MAX_NAMED_NEXT: usize = 4;
 
 /// Returns a spinner for a running query, and otherwise a glyph for its state.
@@ -66,7 +66,8 @@ pub(crate) fn summary(scene: &Scene, query: &Query) -> String {
         let refresh = if query.kind == Kind::Bootstrap { query.lookup() } else { None };
         parts.extend(refresh.map(|lookup| bootstrap_phase(scene, lookup)));
         parts.push(format!("{} responded", counts.responses));
-        // The earlier lookups of a bootstrap have ended, and nothing waits for their last responses.
+        // For a bootstrap, count only the pending requests of the current lookup. Its earlier lookups have ended, and
+        // no longer wait for their outstanding responses.
         let waiting = refresh.map_or(counts.pending as usize, |lookup| lookup.pending_count(scene.now));
         if waiting > 0 {
             parts.push(format!("{waiting} waiting"));
@@ -75,12 +76,13 @@ pub(crate) fn summary(scene: &Scene, query: &Query) -> String {
     if query.failed_stores > 0 {
         parts.push(format!("{} failed", pluralize(query.failed_stores as usize, "store")));
     }
-    // After a number of stores, a bare count would read as stores that failed.
+    // Say that these failures belong to the lookup. After "stored on 3 of 4", a bare "2 failed" would seem to count
+    // failed stores.
     let phase = if query.store_requests > 0 { " in lookup" } else { "" };
     if counts.failures > 0 {
         parts.push(format!("{} failed{phase}", counts.failures));
     }
-    // The diagram shows the next peers of only one query.
+    // If several queries are running, list the next peers here, because the diagram shows them for only one query.
     if scene.state.queries.running_count() > 1 {
         let next = next_peers(scene, query);
         if !next.is_empty() {
@@ -90,7 +92,10 @@ pub(crate) fn summary(scene: &Scene, query: &Query) -> String {
     text::escape(&parts.join(", ")).into_owned()
 }
 
-/// Names a lookup of a bootstrap. libp2p-kad draws the key of a refresh at random, so it can miss the intended bucket.
+/// Names one lookup of a bootstrap after its target: `own ID`, or the bucket that it refreshes, such as `bucket #3`.
+///
+/// This is the bucket in which the target key actually falls. libp2p-kad picks that key at random, and can miss the
+/// bucket that it meant to refresh.
 pub(crate) fn bootstrap_phase(scene: &Scene, lookup: &Lookup) -> String {
     match lookup.target.common_prefix(&scene.state.position) {
         KEY_BITS => "own ID".to_owned(),
@@ -103,7 +108,7 @@ fn short_result(scene: &Scene, query: &Query) -> String {
     let first_statement = || names::render(scene, &verdict.text.opening_clause());
     let lacks_quorum = query.kind == Kind::Get && verdict.code == OutcomeCode::QuorumMissed && !query.values.is_empty();
     if verdict.code == OutcomeCode::StoredLocallyOnly && !query.stored_at.is_empty() {
-        // The opening clause counts acknowledgments, and would read like a success.
+        // Do not use the verdict's opening clause here: it counts acknowledgments, and would read like a success.
         return "no copy is confirmed".to_owned();
     }
     let has_result = verdict.is_ok() || lacks_quorum;
@@ -133,7 +138,8 @@ fn short_result(scene: &Scene, query: &Query) -> String {
             format!("{action} {}", format_peer_count(query.confirmed_stores().count()))
         }
         (Kind::Provide | Kind::Reprovide, _) => format!("announced to {}", format_peer_count(query.stored_at.len())),
-        // Without providers, the query succeeds only if the peers know this node as the provider.
+        // In a demo, a query that found no providers still succeeds if this node is the only provider, because peers
+        // omit the requester from their responses.
         (Kind::Providers, _) if query.providers.is_empty() && query.truth.is_some() => "only this node".to_owned(),
         (Kind::Providers, _) => pluralize(query.providers.len() + query.dropped_providers, "provider"),
         (Kind::Closest, _) => {
@@ -159,9 +165,10 @@ pub(crate) fn animate_if_running(canvas: &mut Canvas, scene: &Scene, query: &Que
     canvas.drawn.is_animated |= query.finished.is_none() && scene.state.paused.is_none() && is_time_passing;
 }
 
-/// Returns the peers that the next step of a paused query contacts, closest first.
+/// Returns the peers that the next step of a paused query will contact, closest first.
 ///
-/// They are unknown with disjoint paths, and until all responses of the last step have arrived.
+/// The list is empty while the user is meant to guess these peers, and when they cannot be predicted: with disjoint
+/// paths, or while responses from the previous step are outstanding.
 pub(crate) fn next_peers(scene: &Scene, query: &Query) -> Vec<PeerId> {
     let is_predictable = !scene.state.session.disjoint_paths && !scene.hides.next_step;
     let is_paused = scene.state.paused.is_some() && query.finished.is_none();

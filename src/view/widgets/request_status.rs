@@ -19,7 +19,7 @@ use kadscope_engine::{
 /// A request that is still open after this time will get no result, because its query has ended.
 const MAX_WAIT: Duration = Duration::from_secs(60);
 
-/// Whether a list of requests says which peer each was exchanged with.
+/// Whether a list of requests has a column for the peer that sent or received each request.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) enum PeerNames {
     Shown,
@@ -60,7 +60,7 @@ pub(crate) fn columns<'a>(scene: &'a Scene<'a>, peer_names: PeerNames) -> Column
         .hide_first(&["response", "when", "key", "result", "type"])
 }
 
-/// Returns the name of a requested key: a peer's, if it is the ID of a known peer.
+/// Formats the key of a request. A key that is the ID of a known peer is shown by name, as in `peer n7`.
 pub(crate) fn format_key(scene: &Scene, key: &Key, width: usize) -> String {
     let is_known = |peer: &PeerId| {
         *peer == scene.state.session.peer
@@ -102,7 +102,8 @@ fn result(scene: &Scene, request: ListedRequest) -> Span<'static> {
     }
 }
 
-/// Returns whether a peer has sent a value to its publisher, which kad acknowledges without storing it again.
+/// Returns whether `request` asked this node to store a value that it had published itself. libp2p-kad acknowledges
+/// such a request, but keeps its own copy.
 pub(crate) fn returns_own_value(scene: &Scene, request: &ReceivedRequest) -> bool {
     let record = request.key.as_ref().and_then(|key| scene.state.records.find_value(key));
     request.kind == RpcKind::PutValue

@@ -22,19 +22,21 @@ pub(crate) struct Scrolled {
     pub(crate) first_line: usize,
     /// The first line when the page is scrolled to its end.
     max_first_line: usize,
-    /// The first line that the selected row alone would lead to.
+    /// The first visible line after scrolling to the selected row, before the user's own scroll offset is added.
     anchor: usize,
     height: usize,
 }
 
 impl Scrolled {
-    /// Returns the position of a page with `line_count` lines, of which `selected` belong to the selected row.
+    /// Computes the scroll position of a page with `line_count` lines, of which `height` are visible. `selected` is the
+    /// range of lines that the selected row occupies.
     pub(crate) fn new(scene: &Scene, line_count: usize, selected: Option<Range<usize>>, height: u16) -> Self {
         let height = usize::from(height);
         let max_first_line = line_count.saturating_sub(height);
         let clicked_line = scene.ui.pages().last().and_then(|page| page.clicked_line);
         let anchor = selected.map_or(0, |lines| {
-            // A clicked row stays under the mouse. Any other is centered, as far as all of its lines remain visible.
+            // A clicked row stays under the mouse pointer. Any other selected row starts in the middle of the area, or
+            // higher if its last lines would be cut off.
             let centered = (height / 2).min(height.saturating_sub(lines.len()));
             let lines_above = clicked_line.map_or(centered, usize::from).min(height.saturating_sub(1));
             lines.start.saturating_sub(lines_above).min(max_first_line)
@@ -64,7 +66,8 @@ impl Scrolled {
         }
     }
 
-    /// Draws the scrollbar if one is needed, and reports the scroll limit. Returns where lines are hidden.
+    /// Draws the scrollbar if one is needed, and records in `canvas` how far the page can be scrolled. Returns whether
+    /// there are lines out of view above and below.
     pub(crate) fn finish(&self, canvas: &mut Canvas, scrollbar_area: Rect, scene: &Scene) -> Overflow {
         canvas.drawn.max_scroll = to_u16(self.max_first_line - self.anchor);
 

@@ -16,7 +16,8 @@ pub(crate) fn width(text: &str) -> usize {
     if text.is_ascii() { text.len() } else { Span::raw(text).width() }
 }
 
-/// Truncates a text to `max_width` columns, ending it with an ellipsis. The rest of the text is never examined.
+/// Truncates a text to `max_width` columns, ending it with an ellipsis if it was cut. Only the start of the text is
+/// examined, so this is fast even for a very long text.
 pub(crate) fn truncate(text: &str, max_width: usize) -> Cow<'_, str> {
     let end = prefix_len(text, max_width);
     if end == text.len() {
@@ -55,7 +56,7 @@ pub(crate) fn truncate_middle(text: &str, max_width: usize) -> Cow<'_, str> {
     Cow::Owned(format!("{}…{}", &text[..prefix_end], &text[suffix_start..]))
 }
 
-/// Converts the length of a bar, which is already rounded, to columns.
+/// Converts the length of a bar in a chart or gauge to whole columns, discarding any fraction.
 #[expect(clippy::cast_possible_truncation, clippy::cast_sign_loss, reason = "a few columns")]
 pub(crate) fn bar_columns(length: f64) -> usize {
     length as usize
@@ -78,7 +79,8 @@ struct FittingPrefix {
 fn fitting_prefix(text: &str, max_width: usize) -> FittingPrefix {
     let probe_len = text.len().min(max_width + 1);
     if text.as_bytes()[..probe_len].is_ascii() {
-        // No combining mark can follow the prefix, since the next character is ASCII too.
+        // In ASCII, each byte is one column. The byte after the prefix is ASCII too, so the cut cannot separate a
+        // character from a combining mark.
         let end = text.len().min(max_width);
         return FittingPrefix { len: end, width: end };
     }
@@ -149,20 +151,23 @@ pub(crate) fn wrap_limited(text: &str, max_width: usize, max_lines: usize) -> Ve
     lines
 }
 
-/// Returns at least as much of a text as fits into `lines` lines, with some reserve for combining marks, which take no
-/// column. A result that exceeds these lines shows that the text continues.
+/// Cuts off the part of a long text that cannot be visible in `lines` lines of `max_width` columns, so that callers
+/// need not escape and wrap all of it.
+///
+/// The prefix is deliberately longer than what fits. That allows for combining marks, which take no column, and makes
+/// the prefix overflow too, so that callers can still tell that the text continues.
 pub(crate) fn visible_prefix(text: &str, max_width: usize, lines: usize) -> &str {
     let max_chars = (max_width + 1).saturating_mul(lines + 1).saturating_mul(2);
     text.char_indices().nth(max_chars).map_or(text, |(end, _)| &text[..end])
 }
 
-/// Returns how long the session has lasted, rounded to minutes or more. `None` means less than a minute.
+/// Formats how long the session has lasted, in minutes or larger units. Returns `None` during the first minute.
 pub(crate) fn format_uptime(now: Timestamp) -> Option<String> {
     let seconds = now.since(Timestamp::default()).as_secs();
     (seconds >= 60).then(|| format_long_duration(seconds))
 }
 
-/// Returns the share of the keyspace that a bucket covers: half of it for bucket 0, and half as much for each next one.
+/// Formats the share of the keyspace that a bucket covers: 50% for bucket 0, 25% for bucket 1, and so on.
 pub(crate) fn format_keyspace_share(cpl: u16) -> String {
     match cpl {
         0 => "50%".to_owned(),
@@ -173,7 +178,7 @@ pub(crate) fn format_keyspace_share(cpl: u16) -> String {
     }
 }
 
-/// Returns how many demo nodes have been started.
+/// Formats the progress of a demo network's startup, as in `starting node 5 of 200`.
 pub(crate) fn format_startup_progress(demo: &DemoNetwork) -> String {
     format!("starting node {} of {}", (demo.started_count + 1).min(demo.initial_size), demo.initial_size)
 }

@@ -16,7 +16,7 @@ use kadscope_engine::{
     format::pluralize,
 };
 
-/// Bits shown at most: enough to tell the nodes of any real network apart.
+/// The maximum number of bits shown of a hash, which is enough to tell the nodes of any real network apart.
 const MAX_BITS: u16 = 32;
 
 /// A hash, and the name of the node or key that it belongs to.
@@ -33,7 +33,10 @@ fn operand_bits(theme: &Theme, position: &Position, shared: u16, shown: u16) -> 
     vec![Span::styled(prefix, theme.strong_accent), Span::raw(rest)]
 }
 
-/// Returns both hashes, their XOR, and a last line that points to the first differing bit and ends with `conclusion`.
+/// Returns lines that show both hashes, their XOR and the number of shared bits, followed by `conclusion`, such as "so
+/// bucket #5".
+///
+/// The hashes are aligned as in the example at the top of this file. Short IDs use a one-line [`equation`] instead.
 pub(crate) fn lines(scene: &Scene, operands: [Operand; 2], conclusion: &str, width: usize) -> Vec<Line<'static>> {
     match scene.state.short_ids() {
         Some(ids) => equation_lines(scene.theme, ids, operands, conclusion, width),

@@ -1,4 +1,4 @@
-//! What the overlay says about each pane and page. The glossary has the remaining terms.
+//! The texts with which the `?` overlay explains each pane and page. Terms not explained here are in the glossary.
 
 use kadscope_engine::state::{Query, queries::lookup::PeerStage};
 use ratatui::layout::Rect;
@@ -8,7 +8,8 @@ use crate::{
     view::{Scene, panes::queries::idle::LessonFigure, widgets::page_writer::Answer},
 };
 
-/// An area that has room for every figure.
+/// An area large enough for every figure. It is used to find out which figure a script requests, regardless of the
+/// window size.
 const ANY_AREA: Rect = Rect::new(0, 0, 80, 24);
 
 pub(super) struct Explanation {

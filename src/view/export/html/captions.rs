@@ -1,9 +1,11 @@
-//! Pairs captions with the diagrams that they describe, and renders their markup.
+//! Pairs captions with the pictures that they describe, and renders their markup.
 //!
-//! The terminal shows the caption of a command before the command runs, and a speaker bridges the gap. A reader needs it
-//! beside the command's effect, so it moves to the next step, and stays while that command's lookup is stepped through.
-//! Slides, questions, answers, the closing caption and captions with a figure of their own describe what is shown with
-//! them, so they do not move.
+//! The terminal shows a command's caption before the command runs, and the speaker connects it to what happens next. A
+//! reader of the web page needs to see the caption together with the command's effect. The caption is therefore moved
+//! to the next step, and repeated for every step of the command's lookup.
+//!
+//! Some captions describe what is already on the screen, and are not moved: slides, questions, answers, the closing
+//! caption, and captions for which the script has chosen a picture.
 
 use super::{Step, escape, paragraph};
 use crate::view::{
@@ -12,10 +14,11 @@ use crate::view::{
 };
 use kadscope_engine::event::{Caption, CaptionSpan};
 
-/// Returns the steps to show, each after the HTML of its captions.
+/// Returns the steps to show on the page, each paired with the HTML of the answers and captions that go above it.
 pub(super) fn pair(steps: &[Step]) -> Vec<(String, &Step)> {
     let mut sections = Vec::new();
-    // The caption of the latest command is taken from before it ran, when `{verdict}` was still the previous result.
+    // The caption of the latest command, as it was before the command ran. A later copy could be wrong, because
+    // `{verdict}` would expand to this command's result instead of the previous one.
     let mut command_caption: Option<&Caption> = None;
 
     for (index, step) in steps.iter().enumerate() {
@@ -40,7 +43,8 @@ pub(super) fn pair(steps: &[Step]) -> Vec<(String, &Step)> {
         html.extend(command_caption.map(render).filter(|moved| *moved != own));
         html += &own;
 
-        // A step that brings its own figure or question does not continue the previous one.
+        // A step is bare if it has no caption, answer, chosen picture or question. Only a bare step may be dropped, or
+        // repeat the caption of the previous step.
         let is_bare = html.is_empty() && !step.has_chosen_figure && step.form.is_empty();
         if is_bare && step.results.is_empty() && is_redundant(previous, step, precedes_command) {
             continue;
@@ -53,7 +57,8 @@ pub(super) fn pair(steps: &[Step]) -> Vec<(String, &Step)> {
     sections
 }
 
-/// Returns whether all that is new in a step without text is the caption that has moved on.
+/// Returns whether a step that is left without captions and results can be dropped, because it shows nothing new. This
+/// typically happens when its caption has been moved to the next step.
 fn is_redundant(previous: Option<&Step>, step: &Step, precedes_command: bool) -> bool {
     if step.follows_command || previous.is_some_and(|previous| previous.has_running_query) {
         return false;
@@ -63,12 +68,13 @@ fn is_redundant(previous: Option<&Step>, step: &Step, precedes_command: bool) ->
     }
     match previous {
         None => precedes_command,
-        // Otherwise, the step shows what has happened during a `wait`.
+        // After any other kind of step, this step is kept, because it shows what happened during a `wait`.
         Some(previous) => previous.caption.slide || previous.has_chosen_figure || !previous.form.is_empty(),
     }
 }
 
-/// Returns whether the script went from one step to the next without running anything, as it does after a slide or `wait`.
+/// Returns whether the script went from one step to the next without running anything, as it does after a slide or
+/// `wait`.
 fn is_pause(previous: &Step, step: &Step) -> bool {
     !step.follows_command && !previous.has_running_query && previous.caption.quiz.is_none()
 }

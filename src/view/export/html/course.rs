@@ -29,7 +29,7 @@ impl Chapter {
     }
 }
 
-/// Where a page of the course leads.
+/// The navigation links of a course page, which lead to the index and to the next chapter, if any.
 #[derive(Clone, Copy)]
 pub struct Links {
     pub next: Option<Chapter>,

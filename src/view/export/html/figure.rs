@@ -1,4 +1,4 @@
-//! The diagram of a step, in a wide form and in a narrow one for phones.
+//! Renders the picture of a step as an HTML `<figure>`, in a wide version and in a narrow version for phones.
 
 use std::fmt::Write as _;
 
@@ -20,11 +20,13 @@ use crate::{
 use kadscope_engine::event::Caption;
 
 const WIDE_COLUMNS: u16 = 92;
-/// On a screen of 390 pixels, this many columns still have a font size of 11 pixels.
+/// The width of the narrow version. On a phone screen 390 pixels wide, it results in a font size of 11 pixels.
 const NARROW_COLUMNS: u16 = 54;
-/// Lists and pages cannot be scrolled, so they get many lines. The unused ones are cropped.
+/// The height at which lists and pages are drawn. It is generous because they cannot be scrolled once exported. Unused
+/// rows are cropped.
 const PAGE_HEIGHT: u16 = 120;
-/// The height of figures and panes with a map, which fills whatever height it gets.
+/// The height at which the map, or a pane that contains it, is drawn. The map fills whatever height it gets, so it
+/// cannot be drawn at `PAGE_HEIGHT` and then cropped.
 const MAP_HEIGHT: u16 = 24;
 const LESSON_FIGURE_HEIGHT: u16 = 20;
 const LOOKUP_HEIGHT: u16 = 20;
@@ -40,7 +42,7 @@ pub(super) enum Choice {
 
 impl Choice {
     pub(super) fn from_scene(scene: &Scene, caption: &Caption) -> Option<Self> {
-        // A recording does not say what the script has chosen.
+        // Only a running script can choose a picture. Recordings do not store that choice.
         scene.ui.active_script()?;
         match scene.spotlight {
             None if caption.slide => Some(Self::Nothing),
@@ -55,7 +57,7 @@ impl Choice {
     }
 }
 
-/// A figure of one width.
+/// A picture rendered at one of the two widths, with its legend.
 struct Drawing {
     buffer: Buffer,
     legend: Legend,
@@ -65,7 +67,8 @@ struct Drawing {
 pub(super) fn render(scene: &Scene) -> String {
     let Scene { state, ui, .. } = *scene;
     let figure = render_forms(|columns| draw_current(scene, columns));
-    // Without a lookup, the map already shows the routing table. The tour refers to the panes only in the terminal.
+    // If the caption is about both the routing table and a lookup, add the table above the diagram. Without a lookup,
+    // the map is drawn, which already shows the routing table.
     let adds_table = scene.spotlight == Some(Spotlight::BucketsAndQueries) && ui.followed_query(state).is_some();
     if adds_table { render_choice(scene, Choice::Pane(Pane::Buckets)) + &figure } else { figure }
 }
@@ -80,7 +83,8 @@ pub(super) fn render_choice(scene: &Scene, choice: Choice) -> String {
     }
 }
 
-/// Returns the HTML of both forms. The style sheet selects one of them.
+/// Calls `draw` with the wide and the narrow width, and returns the HTML of both versions, or of just one if they are
+/// identical. The style sheet shows the version that suits the reader's screen.
 fn render_forms(draw: impl Fn(u16) -> Drawing) -> String {
     let wide = draw(WIDE_COLUMNS).to_html();
     let narrow = draw(NARROW_COLUMNS).to_html();
@@ -94,7 +98,7 @@ fn render_forms(draw: impl Fn(u16) -> Drawing) -> String {
 pub(super) fn shows_page_or_pane(scene: &Scene) -> bool {
     let ui = scene.ui;
     match ui.top_page() {
-        // Unlike the panes, pages do not hide the answer of a quiz.
+        // Omit the page during a guess or a quiz. Unlike the panes, pages do not hide the answer.
         Some(_) => !ui.is_guessing() && !scene.hides.details,
         None => is_body_covered(ui) && ui.pane() != Pane::Queries,
     }
@@ -138,7 +142,7 @@ impl Drawing {
         let mut html = format!("<div>{}</div><figcaption>", svg::render_inline(&self.buffer));
         for (glyph, meaning) in self.legend.entries() {
             let class = svg::color_class(glyph.style);
-            // The figure draws Braille as dots, because few fonts have it.
+            // Few fonts have Braille characters. The SVG draws them as dots, which the legend imitates with colons.
             let glyph = svg::escape(&glyph.content.replace('⣿', "::"));
             let _ = write!(html, "<span><b class=\"{class}\">{glyph}</b> {}</span> ", svg::escape(meaning));
         }

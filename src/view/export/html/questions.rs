@@ -1,7 +1,7 @@
 //! The quizzes and guesses that a reader can answer.
 //!
-//! A question is a form. Its answer is in a later step, with the feedback for every possible reply, so the script of
-//! the page only has to pick one.
+//! Each question is an HTML form. A later step contains the answer, along with feedback for every possible reply, so
+//! the page's JavaScript only has to pick the matching feedback.
 
 use std::{fmt::Write as _, ops::RangeInclusive};
 
@@ -20,7 +20,8 @@ pub(super) struct Questions {
     count: usize,
     /// The HTML of the answer to the question in the latest step.
     next_answer: String,
-    /// The quiz that a later query answers.
+    /// The open quiz that asks the reader to predict the next query. Its answer is known only once that query has
+    /// ended.
     prediction: Option<Prediction>,
 }
 
@@ -31,7 +32,9 @@ struct Prediction {
 }
 
 impl Questions {
-    /// Returns the form for the question that the scene asks, or nothing if it asks none. A recording never does.
+    /// Returns the HTML form for the scene's guess or quiz, and remembers the question for [`Self::take_answers`].
+    ///
+    /// Returns an empty string if there is no question, which is always the case in a recording.
     pub(super) fn ask(&mut self, scene: &Scene) -> String {
         let number = self.count + 1;
         let fields = if let Some(guess) = scene.ui.guess().filter(|guess| guess.is_incomplete()) {
@@ -49,7 +52,7 @@ impl Questions {
         };
 
         self.count = number;
-        // With this method, a form is not sent anywhere, even if the page's script does not run.
+        // With `method=dialog`, the browser never sends the form anywhere, even if JavaScript is disabled.
         format!("<form id=q{number} method=dialog autocomplete=off>{fields} <button hidden>Answer</button></form>\n")
     }
 
@@ -135,7 +138,8 @@ fn guess_answer(scene: &Scene, guess: &Guess, number: usize) -> String {
     render_answer(number, &guess.feedback(scene.demo), &sorted_choices, &replies)
 }
 
-/// Returns the folded solution to a question, with the feedback for each reply. The first one that matches applies.
+/// Returns the solution to a question as a collapsed `<details>` element, which also holds the feedback for each of
+/// `replies`. The page shows the first feedback that matches the reader's reply.
 fn render_answer(number: usize, solution: &str, figure: &str, replies: &[Feedback]) -> String {
     let mut html = format!("<details id=q{number}-answer><summary>Show the answer</summary>\n");
     let _ = write!(html, "<p class=answer>{}</p>\n{figure}<template>", escape(solution));
