@@ -1,4 +1,13 @@
-//! A lookup, as the Queries pane shows it: a sentence or two, and the diagram of its peers.
+//! Draws a lookup as the Queries pane shows it: a sentence or two of narration, and below them the diagram of its
+//! peers.
+//!
+//! The diagram has a row for each peer, and ends with a row for the key. These terms are used throughout:
+//!
+//! - The *titles* are the column titles in the first line.
+//! - The *divider* is the dashed line above the k closest peers.
+//! - A *fold* is a line such as "12 more", which stands in for peers that get no row of their own.
+//! - The *path* is the highlighted chain of referrals from this node to one peer.
+//! - In a *guess*, the user predicts which peers a paused lookup will query next. The *choices* are the peers on offer.
 
 mod bars;
 mod cause;
@@ -49,16 +58,18 @@ const MIN_SENTENCE_LINES: u16 = 2;
 /// If there is room, the sentences always get this many lines, so that the diagram does not move as they change.
 const RESERVED_SENTENCE_LINES: u16 = 3;
 const MAX_SENTENCE_LINES: u16 = 4;
-/// From this height on, longer sentences get more lines.
+/// The minimum height at which the sentences may take up to `MAX_SENTENCE_LINES` lines.
 const MIN_SPACIOUS_HEIGHT: u16 = 15;
-/// The column titles, this node, the divider and the key.
+/// The lines of a diagram that show no peer: the titles, this node, the divider and the key.
 const LINES_WITHOUT_PEERS: u16 = 4;
-/// From this height on, the titles give way only if that makes room for all peers that matter.
+/// At this height or more, a crowded diagram keeps its titles unless their line is all that it lacks to reach its
+/// [`essential_height`]. A shorter diagram drops them even if it lacks more lines.
 const MIN_HEIGHT_TO_KEEP_TITLES: u16 = 9;
-/// A guess needs only the titles and the key beside its choices.
+/// The lines that a guess needs in addition to its choices: the titles and the key.
 const LINES_BESIDE_CHOICES: u16 = 2;
 
-/// Draws a query's current lookup, and returns the legend. `area` reaches from one side of the frame to the other.
+/// Draws a query's current lookup, and returns the legend. `area` is the full width inside the pane's border, because
+/// this function adds the padding.
 pub(crate) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene, query: &Query) -> Legend {
     let Some(lookup) = query.lookup() else { return Legend::default() };
     canvas.add_click_target(area, ClickTarget::Lookup(query.id, None));
@@ -77,7 +88,7 @@ pub(crate) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene, query: &Query
 /// Returns whether a script's caption and the diagram make the narration redundant.
 fn is_described_by_caption(scene: &Scene, query: &Query) -> bool {
     if query.finished.is_some() {
-        // The rows show who has the records, but not who the providers are.
+        // The diagram shows which peers hold provider records, but only the narration lists the providers.
         return query.providers.is_empty();
     }
     scene.hides.step_narration
@@ -103,18 +114,19 @@ pub(crate) fn draw_diagram(canvas: &mut Canvas, area: Rect, scene: &Scene, query
     diagram.legend()
 }
 
-/// Returns the lines that a lookup needs to show all of its peers.
+/// Returns the height that a lookup needs to show its sentences and all of its peers.
 pub(crate) fn full_height(peer_count: usize) -> u16 {
     to_u16(peer_count).saturating_add(MAX_SENTENCE_LINES + LINES_WITHOUT_PEERS)
 }
 
-/// Like [`full_height`], but a low diagram has fewer sentences.
+/// Returns the smallest height that shows all peers. For a small lookup, this is one line less than [`full_height`],
+/// because the sentences get fewer lines below `MIN_SPACIOUS_HEIGHT`.
 pub(crate) fn least_height(peer_count: usize) -> u16 {
     let full = full_height(peer_count);
     if full <= MIN_SPACIOUS_HEIGHT { full - 1 } else { full }
 }
 
-/// Returns the lines above the diagram, including blank ones that keep it in place.
+/// Returns the wrapped sentences above the diagram, padded with blank lines so that the diagram stays in place.
 fn fit_sentences(
     scene: &Scene,
     query: &Query,
@@ -123,7 +135,8 @@ fn fit_sentences(
     puts_peers_first: bool,
 ) -> Vec<Line<'static>> {
     let is_spacious = area.height >= MIN_SPACIOUS_HEIGHT;
-    // A third line is worth more than the outermost row of the diagram.
+    // In a short area, the sentences get two or three lines. From a height of 12, they get the third even if that costs
+    // the diagram its least important row.
     let max_lines = if is_spacious {
         MAX_SENTENCE_LINES
     } else {
@@ -138,9 +151,11 @@ fn fit_sentences(
     lines
 }
 
-/// Returns the lines that the sentences may take if they give way to the holders and the path.
+/// Returns how many lines the sentences may take so that the diagram keeps its [`essential_height`], or `None` if the
+/// sentences need not make room for the diagram.
 ///
-/// Those of a successful query do if that makes enough room. In a small window, only the first sentence always stays.
+/// Normally, they make room only if the query has a [`narration::brief_result`] and at least one line remains for it.
+/// With `puts_peers_first`, they always make room, but keep enough lines for the brief result or the first sentence.
 fn spare_lines(scene: &Scene, query: &Query, lookup: &Lookup, area: Rect, puts_peers_first: bool) -> Option<u16> {
     let spare = || area.height.saturating_sub(essential_height(scene, query, lookup));
     match (narration::brief_result(scene, query), puts_peers_first) {
@@ -161,11 +176,11 @@ pub(crate) fn essential_height(scene: &Scene, query: &Query, lookup: &Lookup) ->
     let has_found_closest = query.kind == Kind::Closest && query.finished.is_some();
     let least = if has_found_closest { Importance::Closest } else { Importance::Notable };
     match count(Importance::Choice) {
-        // With neither a divider nor a peer to fold, the line for one of them is not needed.
+        // Every peer is essential and there is no divider, so no line is needed for a fold or a divider.
         0 if rows.divider.is_none() && usize::from(count(least)) == rows.peers.len() => {
             count(least).saturating_add(LINES_WITHOUT_PEERS - 1)
         }
-        // A low diagram has no divider, which leaves a line for the folded peers.
+        // The fold needs no extra line: a short diagram drops its divider, and the fold takes that line.
         0 => count(least).saturating_add(LINES_WITHOUT_PEERS),
         choices => choices.saturating_add(LINES_BESIDE_CHOICES),
     }
@@ -179,7 +194,7 @@ pub(crate) fn sentence_lines(
     width: u16,
     max_lines: u16,
 ) -> Vec<Line<'static>> {
-    // Nearly every sentence mentions k.
+    // While a quiz asks for k, show no sentences, because nearly all of them would give it away.
     if scene.hides.k {
         return Vec::new();
     }

@@ -10,11 +10,19 @@
 //!             ╰2 closest╯
 //! ```
 //!
-//! The trunk spells the bits of the center. At every fork, the half that matches the center's bit goes right, so the
-//! nodes stand in the order of their XOR distance. A *leaf* is one node with its name, and a *pile* a longer run of
-//! them. Around a node, each branch off the trunk is a bucket.
+//! The *center* is the key or node that the map is drawn around, and the *trunk* is the line from the root to the
+//! center. At every fork, the half that matches the center's bit goes right, so the trunk spells out the center's bits
+//! and the nodes are ordered by XOR distance, with the closest on the right. These terms are also used throughout:
 //!
-//! `key` and `table` describe a scene as a `Tree`, and `layout` arranges that without looking at the scene.
+//! - A *level* is a branch off the trunk: all nodes with the same common prefix length (CPL) with the center. If the
+//!   center is a node, each level corresponds to one of its buckets.
+//! - A *leaf* is a single node, drawn with its name. A *pile* is a group of neighboring nodes, drawn below their count.
+//! - A *mark* is a node's role or state, shown by its glyph. A *fault* is a mark for a problem, such as having stopped.
+//! - The *bracket* spans the k closest nodes to a key.
+//! - The *route* is the chain of referrals that the lookup diagram highlights.
+//! - The *answer* is the text above the tree: a headline, and an optional explanation.
+//!
+//! `key` and `table` describe a scene as a `Tree`, and `layout` arranges the `Tree` without looking at the scene.
 
 mod census;
 mod copies;
@@ -57,7 +65,7 @@ pub(crate) fn draw_network(canvas: &mut Canvas, area: Rect, scene: &Scene) -> Le
     }
 }
 
-/// Draws a tree below its sentence, which has its explanation if that fits. Returns the legend.
+/// Draws the answer's headline, its explanation if there is room, and the tree below them. Returns the legend.
 fn draw_answer_and_tree(canvas: &mut Canvas, area: Rect, scene: &Scene, answer: &Answer, tree: &Tree) -> Legend {
     let width = usize::from(area.width);
     let needs_two_lines = text::width(&answer.headline) > width && fits(split_top(area, 1).1);
@@ -81,7 +89,8 @@ fn draw_tree(canvas: &mut Canvas, area: Rect, scene: &Scene, tree: &Tree) -> Leg
     draw_figure(canvas, area, scene, tree, least_height(canvas, area))
 }
 
-/// Returns the rows of `area` that a tree can count on. One is set aside for a sentence even if there is none.
+/// Returns the height that the tree would still have if a longer caption or result took rows away from `area`. One row
+/// is always subtracted for the answer, even if the map has no answer.
 fn least_height(canvas: &Canvas, area: Rect) -> u16 {
     area.height.saturating_sub(canvas.borrowed_rows + 1)
 }

@@ -37,14 +37,16 @@ impl<'a> Bars<'a> {
         Self { scene, query, lookup, axis }
     }
 
-    /// Returns the ends of the axis. The right one is the duration of the query, or else what the axis covers if it
-    /// leaves out a noticeable part of that.
+    /// Returns the column title, which labels both ends of the time axis, as in `0      2.8 s`.
+    ///
+    /// The right label is the duration of the query. If the axis skips more than 5% of that duration, for example
+    /// because the lookup was paused, the label is the time that the axis does cover.
     pub(super) fn title(&self, width: usize) -> String {
         let elapsed = self.query.elapsed(self.scene.now);
         let is_whole = self.axis.total() >= elapsed.mul_f32(0.95);
         let end = text::format_short_duration(if is_whole { elapsed } else { self.axis.total() });
         let suffix = if !is_whole && self.lookup.steps.was_paused() { " active" } else { "" };
-        // With a single blank between them, the two ends would read as one number.
+        // Require two blanks between the labels. With only one, they would read as a single number.
         let fitting = [format!("{end}{suffix}"), end].into_iter().find(|end| "0  ".len() + end.len() <= width);
         fitting.map(|end| format!("0{end:>0$}", width - 1)).unwrap_or_default()
     }
@@ -121,7 +123,7 @@ fn store_period(query: &Query, peer: &LookupPeer, now: Timestamp) -> Option<Peri
 
 /// The time axis. It skips the time in which no request was open, such as the pauses between steps.
 struct Axis {
-    /// Sorted, and not overlapping.
+    /// The periods in which at least one request was open. They are sorted and do not overlap.
     periods: Vec<Period>,
 }
 

@@ -18,14 +18,14 @@ use kadscope_engine::{
     },
 };
 
-/// A shorter wait is not worth a sentence.
+/// The shortest wait that the narration mentions as a delay.
 const NOTICEABLE_WAIT: Duration = Duration::from_secs(2);
 
 /// Why a query did not get what it was looking for.
 pub(super) struct Cause {
-    /// Continues the result.
+    /// The clause that follows the result after a colon, such as "no peer responded".
     pub(super) clause: String,
-    /// A sentence with what else is known.
+    /// A further sentence with details, such as "3 requests got no response."
     pub(super) detail: Option<String>,
 }
 
@@ -75,7 +75,10 @@ pub(super) fn explain_failure(scene: &Scene, query: &Query, lookup: &Lookup) -> 
     Some(Cause { clause, detail: locate_record(scene, query, lookup) })
 }
 
-/// Adds what the number of acknowledgments does not tell. A peer that runs a single command can quit during a store.
+/// Explains why a record counts as stored only locally although it was sent to `recipients`. Returns a cause only if
+/// some peers acknowledged the record, or if all recipients have left.
+///
+/// A peer that was started to run a single command can quit in the middle of a store.
 fn explain_unconfirmed_stores(scene: &Scene, query: &Query, recipients: &[PeerId]) -> Option<Cause> {
     if query.verdict.as_ref()?.code != OutcomeCode::StoredLocallyOnly {
         return None;
@@ -126,7 +129,8 @@ fn locate_record(scene: &Scene, query: &Query, lookup: &Lookup) -> Option<String
     })
 }
 
-/// Returns the peers that did not respond, although they are closer to the key than the last of the lookup's result.
+/// Returns the servers that were queried but did not respond, and that are closer to the key than the kth closest
+/// responder. If fewer than k peers responded, their distance does not matter.
 pub(super) fn unresponsive_closest(lookup: &Lookup) -> Vec<PeerId> {
     let last = lookup.closest_responders().nth(lookup.num_results.saturating_sub(1)).map(|peer| peer.id);
     let closer = lookup.peers.values().take_while(|peer| Some(peer.id) != last);
@@ -134,7 +138,8 @@ pub(super) fn unresponsive_closest(lookup: &Lookup) -> Vec<PeerId> {
     closer.filter(is_unresponsive).filter(|peer| !peer.is_client()).map(|peer| peer.id).collect()
 }
 
-/// Returns the closest referrals from honest peers that were never queried, if the lookup ended at liars only.
+/// Returns up to α honest peers that liars crowded out: an honest peer referred the lookup to them, but they were never
+/// queried. Returns nothing unless the query has finished and all of its closest responders are liars.
 pub(super) fn crowded_out<'a>(
     scene: &Scene,
     query: &Query,
@@ -143,7 +148,7 @@ pub(super) fn crowded_out<'a>(
     let role = |peer: &PeerId| status::attacker(scene, query, peer);
     let is_captured =
         query.finished.is_some() && lookup.closest_responders().all(|peer| role(&peer.id) == Some(Mark::Liar));
-    // The ground truth lists only the liars that responded.
+    // Look up the role of an unqueried peer in the demo network, because `query.truth` lists only liars that responded.
     let is_liar =
         |peer: &PeerId| scene.demo.index_of(peer).is_some_and(|node| scene.demo.nodes[node].role == NodeRole::Liar);
     let is_honest_referral = move |peer: &&LookupPeer| {

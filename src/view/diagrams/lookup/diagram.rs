@@ -1,4 +1,4 @@
-//! The lookup diagram: a list of peers that closes in on the key.
+//! The lookup diagram: a list of peers, by default ordered from the farthest down to the closest to the key.
 //!
 //! ```text
 //! hash (↓ closer)   hop 1     hop 2   via   result
@@ -50,16 +50,18 @@ use kadscope_engine::{
     state::{Lookup, Query},
 };
 
-/// The length at which the key is cut, which leaves a CID whole.
+/// The length beyond which the key is truncated. It is long enough to show a CID in full.
 const MAX_KEY_CHARS: usize = 60;
 /// Marks the hop of a peer whose glyph and name are in a column of their own.
 const HOP_MARK: &str = "•";
 const MISSED_NOTES: [&str; 2] = ["(no response named it)", "(missed)"];
-/// A lower diagram needs the lines of the divider and of a second fold for its peers.
+/// Below this height, a diagram whose peers do not all fit drops its divider. That frees up to two lines for peers: the
+/// divider's own, and that of a second fold, because each side of a divider is folded separately.
 const MIN_HEIGHT_FOR_DIVIDER: u16 = 12;
-/// The titles, this node, the divider and the key.
+/// The lines of a diagram that show no peer: the titles, this node, the divider and the key.
 const LINES_BESIDE_PEERS: usize = 4;
-/// From this width on, working out the distances of short IDs matters more than the optional columns.
+/// The minimum width at which the distance equations of short IDs, such as `0111 ⊕ 0101 = 0010 = 2`, take priority over
+/// the optional columns.
 const MIN_WIDTH_FOR_EQUATIONS: u16 = 56;
 
 pub(crate) struct Diagram<'a> {
@@ -67,7 +69,7 @@ pub(crate) struct Diagram<'a> {
     query: &'a Query,
     lookup: &'a Lookup,
     guess: Option<&'a Guess>,
-    /// The rows, whose peers have moved to `entries`.
+    /// The divider, the path and this node's status. `rows.peers` is empty, because its rows were moved to `entries`.
     rows: Rows<'a>,
     entries: Vec<Entry<'a>>,
     layout: Layout,
@@ -79,11 +81,11 @@ pub(crate) struct Diagram<'a> {
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Titles {
     Shown,
-    /// The ranks are then left out, because nothing else says what their numbers mean.
+    /// The titles are omitted, and so are the ranks, whose numbers would be unexplained without a title.
     Hidden,
 }
 
-/// One line of the screen, addressed by the columns of the diagram.
+/// Writes to one line of the screen, at positions relative to the left edge of the diagram.
 struct Pen<'c, 'a, 'b> {
     canvas: &'c mut Canvas<'a, 'b>,
     line: Rect,
@@ -101,7 +103,7 @@ impl Pen<'_, '_, '_> {
         }
     }
 
-    /// Writes text so that it ends before the gap after a column.
+    /// Writes text right-aligned in a column, before its trailing gap. Writes nothing if the text does not fit.
     fn right(&mut self, column: &Range<usize>, content: &str, style: Style) {
         if let Some(indent) = column.len().checked_sub(text::width(content) + COLUMN_GAP) {
             self.print(column.start + indent, &[Span::styled(content, style)]);
@@ -115,7 +117,7 @@ impl<'a> Diagram<'a> {
         Self::arrange(scene, query, lookup, size, Titles::Shown)
     }
 
-    /// Gives the line of titles to the peers.
+    /// Like [`Self::new`], but omits the titles, which leaves one more line for peers.
     pub(super) fn without_titles(scene: &'a Scene<'a>, query: &'a Query, lookup: &'a Lookup, size: Size) -> Self {
         Self::arrange(scene, query, lookup, Size { height: size.height + 1, ..size }, Titles::Hidden)
     }
@@ -194,7 +196,8 @@ impl<'a> Diagram<'a> {
         }
     }
 
-    /// Returns the peer in each line below the titles, if the line has one that the lookup knows.
+    /// Returns one item for each line below the titles: the line's peer, or `None` if the line shows anything other
+    /// than a peer that the lookup has heard of.
     pub(crate) fn line_peers(&self) -> impl Iterator<Item = Option<PeerId>> {
         self.entries.iter().map(|entry| Some(entry.row()?.peer?.id))
     }
@@ -239,7 +242,8 @@ impl<'a> Diagram<'a> {
             Some(true) => ["hash (↑ closer)", "hash ↑"],
             None => ["hash"; 2],
         };
-        // The title of a tree without names starts right after the hashes.
+        // Use the short title if the hash column is narrow, or if a tree without names follows, because that tree's
+        // title starts right after the hash column.
         let is_narrow = layout.hash.len() / GROUP_WIDTH <= hashes::MIN_GROUPS
             || !has_short_ids && layout.tree.is_some_and(|tree| !tree.has_names());
         pen.left(&layout.hash, hash_titles[usize::from(is_narrow)], style);
@@ -306,7 +310,8 @@ impl<'a> Diagram<'a> {
         }
     }
 
-    /// Draws a hash with the bits that it shares with the key in bold. An open guess gets no such help.
+    /// Draws a hash, with the prefix that it shares with the key in bold. The choices of an incomplete guess get no
+    /// bold prefix, which would give the answer away.
     fn draw_hash(&self, pen: &mut Pen, position: &Position, row: Option<&PeerRow>) {
         let theme = self.scene.theme;
         let is_key = row.is_none() && *position == self.lookup.target;
@@ -325,7 +330,7 @@ impl<'a> Diagram<'a> {
             _ => theme.quiet,
         };
         let mut spans = self.hashes.spans(theme.quiet, position, style_of);
-        // Working out the distances is what a guess is about.
+        // Follow a short ID with its distance to the key, except in a guess, where the user has to work that out.
         if let Some(ids) = self.scene.state.short_ids()
             && !is_key
             && !self.guess.is_some_and(Guess::is_incomplete)
@@ -336,7 +341,7 @@ impl<'a> Diagram<'a> {
         pen.print(self.layout.hash.start, &spans);
     }
 
-    /// Draws the middle of a peer's row: its name in its hop, its referrer, and its bar.
+    /// Draws the columns between a peer's hash and its result: its name, hop, referrer, chain, bar and time.
     fn draw_peer(&self, pen: &mut Pen, row: &PeerRow) {
         let Self { layout, scene, .. } = self;
         let theme = scene.theme;
@@ -407,7 +412,7 @@ impl<'a> Diagram<'a> {
         }
     }
 
-    /// Writes the label beside the path, which crosses the divider in `path_columns`.
+    /// Writes the divider's label so that it avoids `path_columns`, where the path of referrals crosses the divider.
     fn draw_divider_label(&self, pen: &mut Pen, path_columns: &Range<usize>) {
         let Some([long, short]) = &self.rows.divider else { return };
         let right = path_columns.end + 1;
@@ -453,7 +458,7 @@ impl<'a> Diagram<'a> {
         pen.print(layout.hash.end, &spans);
     }
 
-    /// Explains what the words in the diagram do not.
+    /// Returns the legend, which explains the lines, bars and styles that the diagram currently uses.
     pub(crate) fn legend(&self) -> Legend {
         let Self { layout, scene, .. } = self;
         let theme = scene.theme;

@@ -1,4 +1,5 @@
-//! Fits the rows of a lookup into a number of lines, by folding the least informative ones into a count.
+//! Fits the rows of a lookup into the available height, by replacing the least important rows with a count such as
+//! "12 more".
 
 use std::{cmp::Reverse, collections::BTreeSet};
 
@@ -28,11 +29,11 @@ impl<'a> Entry<'a> {
 #[derive(Debug)]
 pub(super) struct Fold {
     pub(super) count: usize,
-    /// The distance of the first of them, whose place the fold takes.
+    /// The distance of the first folded peer. The fold is drawn where that peer's row would be.
     distance: Distance,
-    /// Whether one of them is closer than a peer that has a row of its own below the fold.
+    /// Whether some folded peer is closer to the key than a peer whose row is shown below the fold.
     pub(super) has_closer: bool,
-    /// What became of them, if it is the same for all.
+    /// The status of the folded peers, if they all have the same status.
     pub(super) status: Option<Status>,
 }
 
@@ -56,7 +57,7 @@ pub(super) fn fold(
     entries.insert(own_distance.map_or(0, |own| own_line(&entries, own)), Entry::ThisNode);
     entries.push(Entry::Key);
 
-    // A guess needs nothing but its choices and the key.
+    // If a guess still does not fit, keep only its choices and the key.
     let is_choice = |entry: &Entry| matches!(entry, Entry::Peer(row) if row.importance == Importance::Choice);
     if entries.len() > height && entries.iter().any(is_choice) {
         entries.retain(|entry| is_choice(entry) || matches!(entry, Entry::Key));
@@ -64,8 +65,10 @@ pub(super) fn fold(
     entries
 }
 
-/// Returns the line of this node. It is below the divider only if it is closer than a peer there, and never among the
-/// choices of an open guess, which are not sorted by distance.
+/// Returns the index in `entries` at which to insert this node, whose distance to the key is `own`.
+///
+/// This node goes below the divider only if it is closer than a peer there. It never goes among the choices of an
+/// incomplete guess, because those are not sorted by distance.
 fn own_line(entries: &[Entry], own: Distance) -> usize {
     let is_closer = |entry: &Entry| match entry {
         Entry::Peer(row) => row.distance < own || row.is_below_divider && row.importance == Importance::Choice,
@@ -73,7 +76,7 @@ fn own_line(entries: &[Entry], own: Distance) -> usize {
         _ => false,
     };
     let line = entries.iter().position(is_closer).unwrap_or(entries.len());
-    // A fold has peers at all distances, so this node stays on top unless a peer with a row is farther.
+    // The peers in a fold can be at any distance, so a fold alone is no reason to move this node from the top.
     match entries[..line] {
         [Entry::Folded(_)] | [Entry::Folded(_), Entry::Divider] => 0,
         [.., Entry::Divider] => line - 1,
@@ -104,7 +107,7 @@ fn fold_side(rows: Vec<(PeerRow<'_>, bool)>) -> Vec<Entry<'_>> {
     let folded: Vec<&PeerRow> = rows.iter().filter(|(_, is_folded)| *is_folded).map(|(row, _)| row).collect();
     let mut fold = match folded[..] {
         [] => None,
-        // A line for one folded peer would save nothing.
+        // Folding a single peer would save no line, so show its row unless it must be concealed.
         [only] if only.importance != Importance::Concealed => None,
         [first, ..] => {
             let is_uniform = folded.iter().all(|row| row.status == first.status);

@@ -1,4 +1,5 @@
-//! The column of hashes, with as many bits as it takes to tell neighbors apart.
+//! The column of hashes, with as many bits as it takes to tell neighbors apart. The bits are shown in *groups* of four,
+//! as in `1010 0111`.
 
 use std::{collections::BTreeSet, iter};
 
@@ -13,7 +14,7 @@ pub(super) const MIN_GROUPS: usize = 2;
 /// This many groups tell the nodes of any real network apart.
 const MAX_GROUPS: usize = 10;
 
-/// Returns, in ascending order, every bit in which two of the positions first differ.
+/// Returns, in ascending order, the index of every bit that is the first difference between some two positions.
 pub(super) fn deciding_bits(mut positions: Vec<Position>) -> Vec<u16> {
     positions.sort_unstable();
     positions.dedup();
@@ -28,13 +29,14 @@ pub(super) fn needed_groups(positions: Vec<Position>) -> usize {
     usize::from(last_bit / GROUP_BITS + 1).clamp(MIN_GROUPS, MAX_GROUPS)
 }
 
-/// Returns how many groups a short ID takes together with its [`format_distance`].
+/// Returns the width, in groups, of a short ID followed by the longest form of [`format_distance`].
 pub(super) fn equation_groups(ids: IdSpace) -> usize {
     let widest = format!("{0} ⊕ {0} = {0} = {1} ", ids.format(0), ids.size() - 1);
     widest.chars().count().div_ceil(GROUP_WIDTH)
 }
 
-/// Returns what follows a short ID to work out its distance from the key, in the most detail that fits into `groups`.
+/// Returns the text that follows a short ID and derives its distance to the key, such as `⊕ 0101 = 0010 = 2` after
+/// `0111`. Uses the most detailed form that fits into a column of `groups` groups.
 pub(super) fn format_distance(ids: IdSpace, position: &Position, key: &Position, groups: usize) -> String {
     let distance = ids.distance(position, key);
     let digits = (ids.size() - 1).to_string().len();
@@ -58,7 +60,8 @@ pub(super) struct Hashes {
 }
 
 impl Hashes {
-    /// Chooses `count` groups: the first one, then those with the `wanted` bits, and then the leading ones.
+    /// Chooses up to `count` groups to show. The first group of the hash has priority, then the groups that contain the
+    /// `wanted` bits, and then the remaining groups from left to right.
     pub(super) fn new(count: usize, wanted: impl IntoIterator<Item = u16>, id_bits: u16) -> Self {
         let mut preferred = iter::once(0).chain(wanted.into_iter().map(|bit| bit / GROUP_BITS)).chain(1..);
         let mut groups = BTreeSet::new();

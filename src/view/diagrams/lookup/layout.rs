@@ -1,4 +1,7 @@
-//! The columns of the lookup diagram. Each gets room in the order of its importance.
+//! Divides the width of the lookup diagram among its columns. The most important columns get their room first.
+//!
+//! `tree` places each peer under its hop, `via` names the peer's referrer, and `chain` names the first peer in its
+//! chain of referrals. `result` says what became of the peer. There are three arrangements:
 //!
 //! ```text
 //! [rank]  hash  tree  [name]  via  chain  bars  time  result     the diagram
@@ -13,34 +16,36 @@ use super::{
     tree::{COLUMN_GAP, TreeColumns},
 };
 
-/// Most results fit into this many columns.
+/// The width that is always reserved for the result column. Most results, such as "not queried", fit.
 pub(super) const MIN_RESULT_WIDTH: usize = 11;
-/// With less room than this, no claimed name would be shown.
+/// The least extra width worth adding after a peer's ID for the name that the peer claims.
 const MIN_CLAIM_ROOM: usize = " (name)".len();
 const RANK_WIDTH: usize = "rank".len() + COLUMN_GAP;
 const MIN_HASH_WIDTH: usize = hashes::MIN_GROUPS * GROUP_WIDTH - 1 + COLUMN_GAP;
 const HOP_WIDTH: usize = "hop".len() + COLUMN_GAP;
 const TIME_WIDTH: usize = "<0.1 ms".len() + COLUMN_GAP;
 const MIN_BARS_WIDTH: usize = 14;
-/// If there is room to spare, this much goes before the results, which leaves it to the notes about single nodes.
+/// The widest gap to insert before the result column if there is width to spare. The gap leaves room for notes that
+/// follow a node's name, such as "(no response named it)".
 const MAX_GAP: usize = 16;
 
 /// What the columns have to hold.
 #[derive(Clone, Copy, Debug)]
 #[expect(clippy::struct_excessive_bools, reason = "each flag is about another column")]
 pub(super) struct Needs {
-    /// This is 0 if the hops are not worth showing.
+    /// The number of hops to show, or 0 if the hops are not worth showing.
     pub(super) hops: usize,
     pub(super) name_width: usize,
-    /// The width of the names together with those that peers claim.
+    /// The width of the longest label, which is a peer's ID followed by the name that the peer claims, if any.
     pub(super) label_width: usize,
     pub(super) result_width: usize,
-    /// The same with the short wordings.
+    /// The width of the result column if every result uses its short wording.
     pub(super) short_result_width: usize,
     pub(super) hash_groups: usize,
-    /// How many of those groups matter more than any other column. In a guess, all of them do.
+    /// How many groups of hash bits get their room before the optional columns do. In a guess, all groups do.
     pub(super) essential_hash_groups: usize,
-    /// Values in the results can be cut, unlike words.
+    /// Whether the results quote record values. A value can be truncated, unlike a status such as "no provider", so
+    /// widening the result column then has a lower priority.
     pub(super) has_values: bool,
     pub(super) has_ranks: bool,
     pub(super) has_chains: bool,
@@ -64,25 +69,26 @@ pub(super) struct Layout {
     pub(super) result: Range<usize>,
 }
 
-/// The columns that have not been given away yet.
+/// The remaining width, in terminal cells, that no column has taken yet.
 struct Budget(usize);
 
 impl Budget {
-    /// Takes `width` columns if they are wanted and there are that many. Returns how many it took.
+    /// Takes `width` cells if `is_wanted` is set and that many remain. Returns the width taken, which is otherwise 0.
     fn take(&mut self, is_wanted: bool, width: usize) -> usize {
         let taken = if is_wanted && width <= self.0 { width } else { 0 };
         self.0 -= taken;
         taken
     }
 
-    /// Takes up to `count` times `unit` columns, and returns how many it took.
+    /// Takes as many blocks of `unit` cells as remain, but at most `count`. Returns the width taken.
     fn take_up_to(&mut self, count: usize, unit: usize) -> usize {
         self.take(true, count.min(self.0 / unit) * unit)
     }
 }
 
 impl Layout {
-    /// Gives the claimed names as much room as the columns that explain the lookup can spare.
+    /// Lays out the diagram in `width` cells. The names that peers claim get as much room as possible without
+    /// displacing the tree, hash, via or chain column, or truncating a short result.
     pub(super) fn diagram(needs: Needs, width: usize) -> Self {
         let plain = Self::with_name_width(needs, needs.name_width, width);
         let narrowest = needs.label_width.min(needs.name_width + MIN_CLAIM_ROOM).max(needs.name_width + 1);
@@ -93,7 +99,8 @@ impl Layout {
             .unwrap_or(plain)
     }
 
-    /// Adds the ranks, unless they would displace a name or a column that explains the lookup.
+    /// Adds the rank column, unless that would squeeze the names or the results, or displace the tree, hash, via or
+    /// chain column.
     pub(super) fn with_ranks_if_room(self, needs: Needs, width: usize) -> Self {
         let ranked = Self::diagram(Needs { has_ranks: true, ..needs }, width);
         let keeps_names = ranked.name_width == self.name_width && ranked.name.is_empty() == self.name.is_empty();
@@ -104,7 +111,8 @@ impl Layout {
         }
     }
 
-    /// Returns whether this layout has the same columns as `other`, and as much room for results up to `result_width`.
+    /// Returns whether this layout agrees with `other` on which of the tree, hash, via and chain columns are shown, and
+    /// has as much room for results. Room beyond `result_width` does not count.
     fn explains_as_much_as(&self, other: &Self, result_width: usize) -> bool {
         let columns = |layout: &Self| {
             [layout.tree.is_none(), layout.hash.is_empty(), layout.via.is_empty(), layout.chain.is_empty()]
@@ -129,7 +137,8 @@ impl Layout {
         let chain = budget.take(needs.has_chains, via_width.max("chain  ".len()));
 
         let mut result = MIN_RESULT_WIDTH + budget.take(!needs.has_values, needs.short_result_width - MIN_RESULT_WIDTH);
-        // A tree with names needs no column of names.
+        // Try to move the names into the tree. Such a tree replaces both the compact tree and the name column, so it
+        // can use their width.
         let freed = name + compact.width();
         let forms = [TreeColumns::named(needs.hops, name_width), TreeColumns::tight(needs.hops, name_width)];
         let named = forms.into_iter().find(|form| has_tree && form.width() <= budget.0 + freed);
@@ -140,7 +149,7 @@ impl Layout {
         hash += budget.take_up_to(more_groups(hash).min(1), GROUP_WIDTH);
         result += budget.take_up_to(needs.result_width - result, 1);
         hash += budget.take_up_to(more_groups(hash), GROUP_WIDTH);
-        // A third group makes room for the full title.
+        // Add a third group of bits if possible, so that the full title, "hash (↓ closer)", fits.
         hash += budget.take(hash == MIN_HASH_WIDTH, GROUP_WIDTH);
 
         let mut tree = has_tree.then_some(named.unwrap_or(compact));

@@ -1,4 +1,4 @@
-//! The sentences above a lookup's diagram: its result, and why it does what it does now.
+//! The sentences above a lookup's diagram. They give the result, and explain the lookup's current step or why it ended.
 
 use ratatui::{style::Style, text::Span};
 
@@ -104,9 +104,11 @@ pub(crate) fn tour_caption(scene: &Scene, query: &Query) -> String {
     caption.to_owned()
 }
 
-/// Returns the opening clause of the result, or all of it if the query began before this viewer attached.
+/// Returns the opening clause of the query's result as a sentence. Returns the whole result if this viewer attached too
+/// late to observe it.
 fn outcome_sentence(scene: &Scene, query: &Query) -> String {
-    // Such a result ends with what the program got, and there may be no notice that shows it.
+    // The result of an unobserved query ends with what the inspected program received. Keep that part, because there
+    // may be no notice that shows it.
     let is_shown_whole = query.finished_before_attach() || query.is_partly_observed();
     let Some(verdict) = query.verdict.as_ref().filter(|_| !is_shown_whole) else {
         return as_sentence(&query_status::outcome(scene, query));
@@ -114,10 +116,10 @@ fn outcome_sentence(scene: &Scene, query: &Query) -> String {
 
     let as_text = |part: Message| escape(&names::render(scene, &part)).into_owned();
     let opening = as_text(verdict.text.opening_clause());
-    // A result that starts with a value must keep its case.
+    // Put "got" before a leading value, so that capitalizing the sentence does not alter the value.
     let starts_with_value = query.kind == Kind::Get && !query.values.is_empty() && !query.outcome.unseen;
     let result = if starts_with_value { format!("got “{opening}”") } else { opening };
-    // Without its cause, such a result would read like a success.
+    // Add the cause of a missed quorum or a refusal, because the opening clause alone would read like a success.
     match verdict.text.cause().filter(|_| matches!(verdict.code, OutcomeCode::QuorumMissed | OutcomeCode::Refused)) {
         Some(cause) => as_sentence(&format!("{result}, but {}", as_text(cause))),
         None => as_sentence(&result),
@@ -148,7 +150,9 @@ fn result(scene: &Scene, query: &Query, lookup: &Lookup) -> Option<String> {
     }
 }
 
-/// Returns a short headline for a `get` or `put` that had no surprises. The diagram names the nodes.
+/// Returns a short headline for a successful `get` or `put`, such as "Stored on 4 peers." The diagram names the peers.
+///
+/// Returns `None` if there is more to say, for example because the values conflict or a holder has stopped.
 pub(super) fn brief_result(scene: &Scene, query: &Query) -> Option<String> {
     if !is_successful(query) || query.is_partly_observed() || scene.hides.holders || breaks_rule(scene, query) {
         return None;
@@ -217,8 +221,8 @@ fn found_value(scene: &Scene, query: &Query) -> Option<String> {
     Some(format!("Found {text} on {}.{remarks}", list_with_self(scene, &holders)))
 }
 
-/// Returns a sentence about the copy on a demo node that published the value, if the lookup ended without it. The
-/// sentence has a leading blank.
+/// Returns a sentence such as "Its publisher, n3, also has a copy." if the demo node that published the value held a
+/// copy but is not in `found_on`. The sentence has a leading blank, and is empty if it does not apply.
 fn unqueried_publisher(scene: &Scene, query: &Query, found_on: &[PeerId]) -> String {
     let held_at_end = |peer: &PeerId| query.truth.as_ref().is_some_and(|truth| truth.holders.contains(peer));
     let publisher = scene.demo.publishers(&query.key).first().map(|index| scene.demo.nodes[*index].peer);
@@ -271,7 +275,8 @@ fn found_closest(scene: &Scene, query: &Query, lookup: &Lookup) -> String {
     }
 }
 
-/// Returns a sentence about those of the peers that have stopped, with a leading blank. It is empty if none has.
+/// Returns a sentence, with a leading blank, that says how many of `peers` have stopped. Returns an empty string if
+/// none has stopped.
 fn stopped_since(peers: &[PeerId], has_stopped: impl Fn(&PeerId) -> bool) -> String {
     match peers.iter().filter(|peer| has_stopped(peer)).count() {
         0 => String::new(),
@@ -282,7 +287,7 @@ fn stopped_since(peers: &[PeerId], has_stopped: impl Fn(&PeerId) -> bool) -> Str
     }
 }
 
-/// Returns whether the lookup breaks a rule, in which case the peers that it found may not be the closest.
+/// Returns whether the lookup breaks a rule of Kademlia, in which case the peers that it found may not be the closest.
 fn breaks_rule(scene: &Scene, query: &Query) -> bool {
     !scene.state.visible_violations(query).is_empty()
 }
@@ -435,7 +440,8 @@ fn explain_early_end(query: &Query) -> &'static str {
     }
 }
 
-/// Returns a phrase for the peers whose responses end a lookup.
+/// Returns a phrase for the closest peers that responded, such as "the 4 closest peers". It says "closest reachable" if
+/// a closer peer did not respond.
 fn final_peers(lookup: &Lookup) -> String {
     let farthest = lookup.closest_responders().last().map(|peer| peer.id);
     let mut closer = lookup.peers.values().take_while(|peer| Some(peer.id) != farthest);

@@ -25,7 +25,7 @@ pub(crate) fn record_statuses(scene: &Scene, query: &Query, lookup: &Lookup) -> 
         return HashMap::new();
     }
 
-    // Each source is more reliable than those before it, and overwrites their statuses.
+    // The sources below go from the least to the most reliable, so later statuses overwrite earlier ones.
     let findings = Findings::new(scene, query);
     let mut statuses: HashMap<PeerId, Status> = findings.returned_values().collect();
     statuses.extend(lookup.peers.values().filter_map(|peer| Some((peer.id, findings.request_status(peer)?))));
@@ -52,7 +52,8 @@ struct Findings<'a> {
 impl<'a> Findings<'a> {
     fn new(scene: &'a Scene<'a>, query: &'a Query) -> Self {
         let provider = scene.providers(RecordKind::for_query(query.kind), &query.key).only();
-        // An old query may have found providers that are no longer known.
+        // Name the only known provider unless the query found others. An old query may have found providers that this
+        // node has since forgotten.
         let provider = provider.filter(|only| query.providers.iter().all(|found| found == only));
         let best_value = query.best_value().map(|(value, _)| value);
         Self { scene, query, best_value, pointer: Status::pointing_to(scene, provider) }
@@ -96,7 +97,7 @@ impl<'a> Findings<'a> {
         Some(Status::new(mark, words))
     }
 
-    /// Returns the peers that have responded to the direct requests of `copies`.
+    /// Returns the status of each peer that responded when the `copies` command requested the record from it.
     fn checked_copies(&self) -> impl Iterator<Item = (PeerId, Status)> {
         let query = self.query;
         let best = query.copies.as_ref().and_then(|copies| copies.best_value(&query.key, query.wall_clock_start));
@@ -133,9 +134,10 @@ impl<'a> Findings<'a> {
         record.is_some_and(|record| record.first_arrived_at <= Some(self.query.started))
     }
 
-    /// Returns the status of a node that the query took for a holder, unless it is known to hold the record now.
+    /// Returns an updated status, such as "now stopped" or "expired", for a node that the query counted as a holder.
+    /// `holding` is what the node is known to hold now. Returns `None` if the original status still applies.
     ///
-    /// The query may have ended long ago, and a peer that was sent an announcement need not have stored it.
+    /// The query may have ended long ago, and a peer that was sent an announcement may not have stored it.
     fn corrected_status(&self, peer: &PeerId, holding: Holding) -> Option<Status> {
         let Self { scene, query, .. } = *self;
         let is_announcement = query.kind.is_provide();
@@ -164,7 +166,7 @@ impl<'a> Findings<'a> {
         })
     }
 
-    /// Returns whether this node has stored a different value since the query found its own.
+    /// Returns whether, after the query ended, this node stored a value other than the one that the query found.
     fn is_value_replaced(&self) -> bool {
         let Some((found, finished)) = self.best_value.zip(self.query.finished) else { return false };
         let own = self.scene.state.records.find_value(&self.query.key);

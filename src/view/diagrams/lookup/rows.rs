@@ -25,10 +25,11 @@ use kadscope_engine::{
     },
 };
 
-/// This many providers keep their rows for as long as the path does. More would crowd out the holders.
+/// The maximum number of providers whose rows are raised to [`Importance::Path`], which makes them among the last to be
+/// folded. More would crowd out the holders.
 const MAX_FAVORED_PROVIDERS: usize = 2;
 
-/// When lines run out, rows are folded in this order.
+/// How much a row matters, from least to most. When lines run out, the least important rows are folded first.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub(super) enum Importance {
     /// The row is always folded, because it would give a guess away.
@@ -44,7 +45,8 @@ pub(super) enum Importance {
     Path,
     /// The peer explains a failure or a delay.
     Cause,
-    /// The peer is offered in a guess. Folding the farthest of these would give the answer away.
+    /// The peer is a choice in a guess. Choices are never folded, because folding starts with the farthest peers and
+    /// would give the answer away.
     Choice,
 }
 
@@ -52,7 +54,7 @@ pub(super) enum Importance {
 pub(super) struct PeerRow<'a> {
     pub(super) id: PeerId,
     pub(super) distance: Distance,
-    /// What the lookup knows about the node, or `None` if it never heard of it.
+    /// What the lookup knows about the node, or `None` if the lookup never heard of the node.
     pub(super) peer: Option<&'a LookupPeer>,
     /// The peer's place among the k closest, from 1.
     pub(super) rank: Option<usize>,
@@ -66,9 +68,10 @@ pub(super) struct Rows<'a> {
     pub(super) is_search_over: bool,
     /// The long and the short label of the divider, if there is one.
     pub(super) divider: Option<[String; 2]>,
-    /// Whether more rows are below the divider than its short label says.
+    /// Whether some rows below the divider are not among the k closest, such as failed peers. The short label, as in
+    /// "4 closest", would then not match the number of rows.
     pub(super) needs_long_label: bool,
-    /// How many of those rows are peers that were queried in vain.
+    /// The number of peers below the divider that were queried but failed to respond.
     failure_count: usize,
     /// The highlighted chain of referrals, starting with hop 1.
     pub(super) path: Vec<PeerId>,
@@ -153,7 +156,8 @@ impl<'a> Rows<'a> {
         (self.failure_count > 0).then(|| format!("{} that did not{verb}", self.failure_count))
     }
 
-    /// In a large network, the other candidates would only distract. The query's page still has them.
+    /// Returns whether to list even the candidates that were never queried and are not among the closest. In a large
+    /// network, they would only distract, so only the query's page lists them.
     fn lists_all_peers(scene: &Scene) -> bool {
         scene.ui.top_page().is_some() || scene.small_network_size().is_some() || scene.demo.ids.is_some()
     }
@@ -192,7 +196,8 @@ impl<'a> Rows<'a> {
         }
     }
 
-    /// Marks the providers among the rows. An open or failed request to a provider matters more, and keeps its mark.
+    /// Gives each active provider the status "provides it", unless its current status matters more, as that of an open
+    /// or failed request does.
     fn mark_providers(&mut self, scene: &Scene, query: &Query) {
         let providers = scene.providers(RecordKind::for_query(query.kind), &query.key);
         let status = Status::new(Mark::Provider, "provides it");
@@ -220,7 +225,8 @@ impl<'a> Rows<'a> {
         }
     }
 
-    /// Adds the demo nodes that the lookup missed: the holders if it was looking for a record, otherwise the closest.
+    /// Adds rows for the demo nodes that the lookup should have reached but did not. These are the holders if the
+    /// lookup was looking for a record, and otherwise the nodes closest to the key.
     fn add_missed_nodes(
         &mut self,
         scene: &Scene,
@@ -287,7 +293,7 @@ impl<'a> Rows<'a> {
         }
     }
 
-    /// Marks the choices of a guess. Until it is complete, they are listed last, by name.
+    /// Marks the choices of a guess. Until the guess is complete, they are listed below the divider and sorted by name.
     fn add_guess(&mut self, scene: &Scene, guess: &Guess) {
         for choice in guess.choices_by_name(scene.demo) {
             let Some(index) = self.peers.iter().position(|row| row.id == choice) else { continue };
@@ -365,8 +371,10 @@ fn divider_labels(count: usize, is_search_over: bool) -> [String; 2] {
     [format!("{count} closest {qualifier}"), format!("{count} closest")]
 }
 
-/// Returns the chain of referrals to the selected peer, or else to the closest one that has the record, has responded
-/// or is next. A guess has no path.
+/// Returns the chain of referrals to highlight, which is empty while the user is guessing the next step.
+///
+/// The chain leads to the selected peer. Without a selection, it leads to the closest peer that had the record, or
+/// failing that, to the closest peer that has responded or will be queried next.
 pub(crate) fn highlighted_path(scene: &Scene, query: &Query) -> Vec<PeerId> {
     if scene.hides.next_step && query.finished.is_none() {
         return Vec::new();

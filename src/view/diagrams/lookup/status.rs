@@ -1,4 +1,5 @@
-//! What became of a peer in a lookup: a few words, and a glyph that groups them.
+//! What became of a peer in a lookup. A [`Status`] says it in a few words, and its [`Mark`] selects the glyph and the
+//! color, which similar statuses share.
 
 use std::borrow::Cow;
 
@@ -39,7 +40,7 @@ pub(crate) enum Mark {
     Lost,
     /// A demo node that the lookup should have reached.
     Missed,
-    /// An honest referral that lost to those of liars.
+    /// An honest peer that was never queried, because the peers that liars returned were closer to the key.
     CrowdedOut,
     OtherValue,
     Failed,
@@ -72,7 +73,7 @@ impl Mark {
         }
     }
 
-    /// Returns whether only a demo network can know this.
+    /// Returns whether the mark relies on knowledge that only a demo network has, such as which nodes are liars.
     pub(super) fn is_demo_only(self) -> bool {
         matches!(self, Self::Missed | Self::CrowdedOut | Self::Liar | Self::Sybil)
     }
@@ -93,7 +94,7 @@ impl Mark {
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(crate) struct Status {
     pub(crate) mark: Mark,
-    /// A final `°` marks what only a demo network can know.
+    /// The text in the result column. A final `°` marks a fact that only a demo network can know.
     pub(super) words: Cow<'static, str>,
     short_words: Option<Cow<'static, str>>,
 }
@@ -107,7 +108,8 @@ impl Status {
         Self { short_words: Some(words.into()), ..self }
     }
 
-    /// Returns the status of a node that holds a provider record. Among several providers, a lookup cannot tell whose.
+    /// Returns the status of a node that holds a provider record, such as "points to n0". If there are several
+    /// providers, it is "points to a provider", because a lookup cannot tell whose record the node holds.
     pub(super) fn pointing_to(scene: &Scene, only_provider: Option<PeerId>) -> Self {
         let pointee = names::pointee(scene, only_provider);
         let short = if only_provider.is_some() { &pointee } else { "provider" };
@@ -132,7 +134,8 @@ impl Status {
             PeerStage::Discovered => Self::new(Mark::Unused, "candidate"),
             PeerStage::Responded => Self::for_response(scene, query, peer),
             PeerStage::Failed if !peer.is_late => Self::for_failure(scene, peer),
-            // What happens after the end of the lookup does not change what the lookup saw.
+            // A response or failure that came after the lookup ended is handled below, like a request that is still
+            // open, because the lookup never saw it.
             _ if lookup.is_silent(peer, scene.now) => Self::new(Mark::Failed, "timed out"),
             _ if scene.state.slow_peers(lookup).contains(&peer.id) => Self::for_left_behind(scene, peer),
             _ if lookup.left_behind.contains(&peer.id) => Self::new(Mark::Failed, "left"),
@@ -146,7 +149,8 @@ impl Status {
         }
     }
 
-    /// Returns the status of a peer that the lookup did not wait for. It is silent only until it is heard from or lost.
+    /// Returns the status of a peer that the lookup did not wait for. The status is "silent" until this node hears from
+    /// the peer or finds it unreachable, and then becomes "too slow" or "no response".
     fn for_left_behind(scene: &Scene, peer: &LookupPeer) -> Self {
         let known = scene.state.peers.get(&peer.id);
         let is_lost = known.is_some_and(|known| known.status == PeerStatus::Unreachable);
@@ -167,7 +171,8 @@ impl Status {
             (Some(Mark::Sybil), _) => Self::new(Mark::Sybil, "sybil°"),
             (Some(mark), _) => Self::new(mark, "liar°"),
             (None, Kind::Get) if is_empty => Self::new(Mark::Responded, "no value"),
-            // A peer may leave out the provider that is asking.
+            // This node is a provider, and a peer may omit the requester from the providers that it returns. An empty
+            // response therefore only shows that the peer knows no other provider.
             (None, Kind::Providers) if is_empty && query.providers.contains(&scene.state.session.peer) => {
                 Self::new(Mark::Responded, "named no other").or_short("no other")
             }
@@ -181,7 +186,7 @@ impl Status {
             let words = match scene.state.peers.get(&peer.id) {
                 Some(known) if known.is_foreign_server => "other DHT",
                 Some(known) if known.is_server == Some(false) || scene.demo.exists() => "client",
-                // Only identify tells the two apart.
+                // Without the identify protocol, a client looks the same as a server of another DHT.
                 _ => "client or other DHT",
             };
             return Self::new(Mark::Unused, words);
@@ -197,7 +202,8 @@ impl Status {
         Self::new(Mark::Failed, words)
     }
 
-    /// Returns what a guess says about one of its choices, if anything.
+    /// Returns the status of a choice in a guess: "your guess" while the user is choosing, and then "right", "wrong" or
+    /// "missed". Returns `None` for a peer that the user neither picked nor missed.
     pub(super) fn for_choice(guess: &Guess, peer: &PeerId) -> Option<Self> {
         Some(match (guess.marked.contains(peer), guess.is_incomplete()) {
             (true, true) => Self::new(Mark::Guessed, "your guess"),
@@ -209,7 +215,8 @@ impl Status {
     }
 }
 
-/// Returns the mark of a demo node that is a sybil or a liar now, or was one when the query ended.
+/// Returns `Mark::Sybil` or `Mark::Liar` if the peer is a demo node with that role. Uses the roles that were recorded
+/// when the query ended, or the current roles if there is no such record.
 pub(super) fn attacker(scene: &Scene, query: &Query, peer: &PeerId) -> Option<Mark> {
     let role = match &query.truth {
         Some(truth) if truth.lying.as_ref()?.sybils.contains(peer) => NodeRole::Sybil,

@@ -1,4 +1,6 @@
-//! The columns of hops, and the line that follows one path of referrals.
+//! The part of the lookup diagram that has a column for each hop, and the line that follows one path of referrals.
+//!
+//! The names are inside this tree if there is room (left), and otherwise beside a compact tree (right):
 //!
 //! ```text
 //! @ you                       •     @ you
@@ -15,13 +17,14 @@ use kadscope_engine::dht::PeerId;
 
 /// The blanks between any two columns of the diagram.
 pub(super) const COLUMN_GAP: usize = 2;
-/// The columns of a hop that the glyph, the line and the blanks take.
+/// The width that a hop needs in addition to a name: the glyph, a blank on each side of the name, and two cells of
+/// line.
 const NAMED_GAP: usize = 5;
-/// The same if the line touches the names.
+/// Like `NAMED_GAP`, but for a tight tree, which has no blank after the name and only one cell of line.
 const TIGHT_GAP: usize = 3;
 const MAX_EXTRA_PITCH: usize = 3;
 
-/// Where the hops are.
+/// The horizontal positions of the hops.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct TreeColumns {
     start: usize,
@@ -54,7 +57,7 @@ impl TreeColumns {
         Self { start, ..self }
     }
 
-    /// Moves the hops apart, and returns how many of the `spare` columns that took.
+    /// Spreads the hops apart, using at most `spare` extra cells. Returns the number of cells used.
     pub(super) fn widen(&mut self, spare: usize) -> usize {
         let gaps = if self.is_tight() { 0 } else { self.hops.saturating_sub(1) };
         let extra = spare.checked_div(gaps).unwrap_or(0).min(MAX_EXTRA_PITCH);
@@ -82,7 +85,7 @@ impl TreeColumns {
         self.glyph_x(hop) - self.arm_width()
     }
 
-    /// Returns the columns from a vertical line to the glyph that it leads to.
+    /// Returns the horizontal distance from a vertical line to the glyph that it leads to: 2 in `╰─●`, and 1 in `╰•`.
     fn arm_width(self) -> usize {
         if self.pitch > 3 && !self.is_tight() { 2 } else { 1 }
     }
@@ -97,7 +100,8 @@ impl TreeColumns {
     }
 }
 
-/// The lines of the diagram that a path of referrals passes through: this node's, and then one per hop.
+/// The indexes of the lines that a path of referrals connects: first this node's line, and then that of the peer at
+/// each hop. An index is `None` if the peer has no row.
 pub(super) struct Path(Vec<Option<usize>>);
 
 impl Path {
@@ -117,8 +121,8 @@ impl Path {
         self.referrals().any(|(hop, ..)| hop > 1)
     }
 
-    /// Returns the pieces of the path in one line of the diagram, each with its column. The name of a referrer is
-    /// meant to be drawn over the start of its piece.
+    /// Returns the pieces of the path in one line of the diagram, each with its x position. The piece that leaves a
+    /// referrer starts at the referrer's glyph, so the caller must draw the glyph and the name on top of it.
     pub(super) fn pieces(&self, columns: TreeColumns, line: usize) -> Vec<(usize, String)> {
         let mut pieces = Vec::new();
         if !self.has_referrals() {

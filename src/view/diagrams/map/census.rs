@@ -1,4 +1,4 @@
-//! Counts the nodes of each level, and keeps those counts right as single nodes are marked.
+//! Builds a [`Tree`]: counts the nodes of each level, and keeps the counts correct as individual nodes are marked.
 
 use std::collections::{BTreeMap, HashSet};
 
@@ -28,12 +28,13 @@ use kadscope_engine::{
     },
 };
 
-/// The number of closest nodes that are listed one by one. No window has room for more leaves.
+/// How many of the closest nodes are always listed individually, so that they can be drawn as leaves.
 const MIN_LISTED_NODES: usize = 48;
-/// The limit if the k closest are behind many faulty nodes. It keeps the cost of a frame bounded.
+/// The maximum number of nodes to list. The list grows past `MIN_LISTED_NODES` until it includes the k closest, which
+/// may come after many faulty nodes, so this limit bounds the cost of a frame.
 const MAX_LISTED_NODES: usize = 512;
 
-/// Which nodes a map has, besides the marked ones.
+/// Where the nodes that a map counts come from. A marked node is shown even if the source does not include it.
 #[derive(Clone, Copy)]
 pub(super) enum Source<'a> {
     Demo,
@@ -93,9 +94,10 @@ pub(super) struct Census<'a> {
     tree: Tree,
     /// This node's side, if the demo network is partitioned.
     own_side: Option<u32>,
-    /// The known peers that were counted. Walking all of a long list would slow every frame down.
+    /// The positions of the peers that were counted for [`Source::KnownPeers`]. Only the start of a long peer list is
+    /// counted, because visiting every peer would slow down each frame.
     counted_peers: HashSet<Position>,
-    /// The peers whose fault differs from what the crawl found, according to later news.
+    /// The crawled peers whose fault has changed, according to what this node has learned since the crawl.
     changed_since_crawl: BTreeMap<PeerId, &'a Peer>,
     closest_servers: Shortlist,
     closest_members: Shortlist,
@@ -114,7 +116,8 @@ impl<'a> Census<'a> {
         let Scene { state, demo, .. } = *scene;
         let own_index = if demo.conditions.partition_count > 0 { demo.index_at(&state.position) } else { None };
         let hides_counts = scene.hides.peer_counts;
-        // With chosen IDs, a quiz is about reading the tree, not about estimating.
+        // If the demo's IDs were chosen explicitly, the nodes stay visible: the quiz then tests reading the tree rather
+        // than estimating a count.
         let hides_nodes = hides_counts && demo.ids.is_none();
         let mut census = Self {
             scene,
@@ -145,7 +148,7 @@ impl<'a> Census<'a> {
         census
     }
 
-    /// Returns the level of a position, unless it is that of the central node.
+    /// Returns the level that a position belongs to, or `None` for the node at the center.
     fn level_of(&self, position: &Position) -> Option<u16> {
         Some(position.common_prefix(&self.tree.position)).filter(|cpl| *cpl < KEY_BITS || self.tree.is_around_key())
     }
@@ -175,7 +178,8 @@ impl<'a> Census<'a> {
         }
     }
 
-    /// Counts the nodes that have a role or are cut off. Only a partition makes it necessary to visit every node.
+    /// Counts the running demo nodes of each level that are liars, sybils, unreachable or cut off. This visits every
+    /// node only if the network is partitioned.
     fn count_running_faults(&mut self) {
         let demo = self.scene.demo;
         let center = self.tree.position;
@@ -190,7 +194,7 @@ impl<'a> Census<'a> {
         }
     }
 
-    /// Counts the peers of a crawl. What this node has learned about a peer since then wins.
+    /// Counts the peers of a crawl. Anything that this node has since learned about a peer overrides the crawl.
     fn count_crawled_peers(&mut self, crawl: &'a Crawl) {
         let has_changed = |peer: &&Peer| {
             crawl.finished.as_ref().is_some_and(|(end, _)| peer.has_news_since(*end))
@@ -230,7 +234,7 @@ impl<'a> Census<'a> {
         }
     }
 
-    /// Returns the k closest peers outside a demo network that could store a record.
+    /// Returns the k closest peers that could store a record. Returns nothing if the source is a demo network.
     pub(super) fn closest_servers(&self) -> impl Iterator<Item = PeerId> {
         self.closest_servers.peers.values().copied()
     }
@@ -245,7 +249,7 @@ impl<'a> Census<'a> {
         }
     }
 
-    /// Returns the fault under which the source counts a peer.
+    /// Returns a peer's fault according to the source, which determines the tally that the peer was counted in.
     fn counted_fault(&self, peer: &PeerId, position: &Position) -> Option<Mark> {
         let Scene { state, demo, .. } = *self.scene;
         match self.source {
@@ -266,9 +270,10 @@ impl<'a> Census<'a> {
         }
     }
 
-    /// Makes a node known by itself. A node keeps its first mark.
+    /// Adds a node to [`Tree::nodes`] with the given mark, and adjusts the counts of its level. A node that was already
+    /// added keeps its first mark.
     ///
-    /// The marks of a plain node and of an idle table entry yield to a fault that the source knows.
+    /// If the source knows of a fault, the fault replaces [`Mark::Plain`] or [`Mark::InTable`].
     pub(super) fn mark(&mut self, peer: PeerId, mark: Mark) {
         let scene = self.scene;
         let position = scene.state.peers.position(&peer);
@@ -308,7 +313,8 @@ impl<'a> Census<'a> {
         self.tree.nodes.insert(distance, node);
     }
 
-    /// Lists the closest nodes without a gap: enough for any window, and at least one more than the k closest.
+    /// Adds nodes to the tree in order of distance, without skipping any, and sets [`Tree::listed_until`]. Stops once
+    /// it has listed `MIN_LISTED_NODES` and gone one node past the k closest, or at `MAX_LISTED_NODES`.
     fn list_closest(&mut self) {
         let demo = self.scene.demo;
         let center = self.tree.position;
@@ -361,7 +367,7 @@ impl<'a> Census<'a> {
         let has_demo_names = scene.demo.exists() && self.added_count == 0;
         tree.id_width = names::demo_name_width(scene).max(if has_demo_names { 0 } else { TAIL });
         tree.id_width = tree.nodes.values().map(|node| text::width(&node.name.id)).fold(tree.id_width, usize::max);
-        // Even a lone node has the first fork.
+        // Make sure that level 0 exists, so that even a tree without peers has a fork to draw.
         tree.level_mut(0);
         tree
     }
@@ -391,11 +397,12 @@ fn is_left_out(peer: &Peer) -> bool {
     peer.is_hidden() || peer.is_in_other_dht() && !peer.is_in_table
 }
 
-/// The closest of the peers that were offered.
+/// Keeps a limited number of the closest peers among those passed to [`Self::offer`].
 #[derive(Default)]
 struct Shortlist {
     peers: BTreeMap<Distance, PeerId>,
-    /// The distance of the last peer that was pushed out. It turns most others away without a search in `peers`.
+    /// The distance of the last peer that was evicted. Peers at least this far away are rejected without a search in
+    /// `peers`.
     cutoff: Option<Distance>,
 }
 

@@ -31,7 +31,7 @@ pub(super) struct Copies<'a> {
     target: &'a SortTarget,
     evidence: Evidence,
     providers: Providers,
-    /// What each checked node holds, including this one.
+    /// What each node holds, including this node. Peers that are gone or were not checked have no entry.
     holdings: BTreeMap<PeerId, Holding>,
     /// The k closest nodes that could store the record, closest first.
     closest: Vec<PeerId>,
@@ -90,7 +90,8 @@ impl<'a> Copies<'a> {
         state.expected_holders(Subject::new(self.target.kind, &self.target.key), peers)
     }
 
-    /// Returns whether this node is one of the closest on a real network, where they are usually all peers.
+    /// Returns whether the network is real, not a demo, and this node is among the k closest. On a real network, this
+    /// node counts among them only if it holds the record for another node.
     fn includes_this_real_node(&self) -> bool {
         !self.scene.demo.exists() && self.closest.contains(&self.scene.state.session.peer)
     }
@@ -99,14 +100,16 @@ impl<'a> Copies<'a> {
         &self.closest
     }
 
-    /// If no copy was seen, the sentence and the bracket count the announcements instead.
+    /// Returns whether a node counts as a holder in the answer and the bracket. If no copy was seen, the peers that
+    /// were sent an announcement count instead.
     fn has_copy(&self, peer: &PeerId) -> bool {
         self.holdings.get(peer).is_some_and(|holding| {
             *holding == Holding::Copy || *holding == Holding::Sent && self.evidence == Evidence::Sent
         })
     }
 
-    /// Returns the providers that get a mark, which is that of their fault if they are gone.
+    /// Returns the providers to mark on the map: those that are active, and those that are gone. The caller marks a
+    /// faulty provider with its fault.
     pub(super) fn marked_providers(&self) -> impl Iterator<Item = PeerId> {
         self.providers.with(Provision::Active).chain(self.providers.with(Provision::Gone))
     }
@@ -142,7 +145,11 @@ impl<'a> Copies<'a> {
         self.evidence == Evidence::Complete && self.scene.demo.is_lost(self.target.kind, &self.target.key)
     }
 
-    /// This node's copy of a provider record may have expired while those of its peers live on, so it still counts.
+    /// Returns whether this node's store has a provider record for the key, as a sign that the closest peers should
+    /// too.
+    ///
+    /// An expired record counts, because the peers' copies may outlive it. Returns `false` if a demo network already
+    /// tells what every node holds.
     fn was_told_of_provider(&self) -> bool {
         let mut records = self.scene.state.records.with_key(&self.target.key);
         self.target.kind == RecordKind::Provider
@@ -155,7 +162,8 @@ impl<'a> Copies<'a> {
         !self.is_storing && (self.holders().next().is_some() || self.is_lost() || self.was_told_of_provider())
     }
 
-    /// Returns whether a copy that a query saw is gone, or is missing on a close node that the query never heard of.
+    /// Returns whether the result of a finished query is out of date: a copy that the query saw is now gone or cut off,
+    /// or one of the closest nodes lacks the record and was unknown to the query.
     pub(super) fn have_changed_since(&self, query: &Query) -> bool {
         let (Some(lookup), Some(_)) = (query.lookup(), query.finished) else { return false };
         let is_gone = |(peer, status): (PeerId, Status)| {

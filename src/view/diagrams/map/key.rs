@@ -1,4 +1,4 @@
-//! The map around a key: who holds it, who should, and how a lookup got there.
+//! The map around a key: which nodes hold its record, which nodes should hold it, and how a lookup reached them.
 
 use ratatui::layout::Rect;
 
@@ -26,7 +26,8 @@ use kadscope_engine::{
     },
 };
 
-/// Keeps the cost of a frame bounded if thousands of nodes hold the key or attack it.
+/// The maximum number of nodes to mark of each kind, such as holders or providers. It bounds the cost of a frame if
+/// thousands of nodes hold the key or attack it.
 const MAX_MARKS_PER_KIND: usize = 1_000;
 const MAX_KEY_WIDTH: usize = 24;
 
@@ -42,7 +43,7 @@ enum Role {
     /// The map shows where a lookup would start.
     Preview,
     BelowLookup,
-    /// The tour tells no route, because it would change from one step to the next.
+    /// The map is part of the tour. It omits the route, which would change from one step to the next.
     Tour,
     Standalone,
 }
@@ -59,7 +60,7 @@ impl<'a> KeyMap<'a> {
         Self { scene, target, query, role: Role::Standalone }
     }
 
-    /// Leaves out a lookup that has ended, so that only the copies stand out.
+    /// Creates a map of a record's copies. A finished lookup is left out, so that the copies stand out.
     pub(crate) fn for_copies(scene: &'a Scene<'a>, target: SortTarget) -> Self {
         let map = Self::with_last_lookup(scene, target);
         let role = if scene.ui.is_in_tour() { Role::Tour } else { map.role };
@@ -78,7 +79,7 @@ impl<'a> KeyMap<'a> {
         }
     }
 
-    /// Draws only the forks and the leaves, and returns the legend.
+    /// Draws the tree without the answer, the heading or the bracket, and returns the legend.
     pub(crate) fn draw_compact(&self, canvas: &mut Canvas, area: Rect) -> Legend {
         let (tree, _) = self.build();
         draw_figure(canvas, area, self.scene, &Tree { is_compact: true, bracket: None, ..tree }, area.height)
@@ -117,7 +118,7 @@ impl<'a> KeyMap<'a> {
         self.scene.hides.next_step && self.query.is_some_and(|query| query.finished.is_none())
     }
 
-    /// Returns the query whose requests are marked, unless a quiz asks about them.
+    /// Returns the query whose requests the map marks, or `None` while a quiz asks about those requests.
     fn shown_query(&self) -> Option<&'a Query> {
         self.query.filter(|_| !self.scene.hides.route)
     }
@@ -128,7 +129,8 @@ impl<'a> KeyMap<'a> {
         query.map_or_else(Vec::new, |query| lookup::highlighted_path(self.scene, query))
     }
 
-    /// Converts a route for [`Tree::route`]. It stays empty until its first peer has responded.
+    /// Returns the distance to the key of each peer in `route`, for [`Tree::route`]. The list is empty until the first
+    /// of the peers has responded.
     fn route_distances(&self, route: &[PeerId]) -> Option<Vec<Distance>> {
         let lookup = self.query?.lookup()?;
         let has_begun = route.first().is_some_and(|first| lookup.has_response_from(first));
@@ -138,7 +140,7 @@ impl<'a> KeyMap<'a> {
 
     /// Marks the nodes that matter. A node keeps its first mark, so the most important kinds come first.
     ///
-    /// Returns the faults of the demo nodes that would otherwise be among the k closest.
+    /// Returns the fault of each demo node that is close enough to be among the k closest, but is excluded as faulty.
     fn mark_nodes(&self, census: &mut Census, copies: &Copies, route: &[PeerId]) -> Vec<Mark> {
         let state = self.scene.state;
         let requests = self.shown_query().map_or_else(Vec::new, |query| request_marks(self.scene, query));
@@ -166,7 +168,8 @@ impl<'a> KeyMap<'a> {
         closer_faults
     }
 
-    /// Returns the sentence above the tree. Below a lookup, it is needed only once the lookup's own is out of date.
+    /// Returns the text above the tree, if any is needed. A map below a lookup needs it only if the copies have changed
+    /// since the query ended, which makes the lookup's narration out of date.
     fn answer(&self, copies: &Copies, closer_faults: &[Mark]) -> Option<Answer> {
         let is_needed = match self.role {
             Role::Preview => false,
@@ -202,7 +205,8 @@ impl<'a> KeyMap<'a> {
     }
 }
 
-/// Adds the bracket, unless it would span all peers. Every other node inside it gets a mark that sets it apart.
+/// Adds the bracket, unless it would span all peers. Unmarked nodes that lie inside the bracket without being among the
+/// k closest get [`Mark::NoServer`], to set them apart.
 fn add_bracket(tree: &mut Tree, bracket: Bracket, k: usize) {
     let Some((nearest, farthest)) = tree.closest.first().zip(tree.closest.last()) else { return };
     if tree.node_count() <= k + 1 {
@@ -214,7 +218,8 @@ fn add_bracket(tree: &mut Tree, bracket: Bracket, k: usize) {
     tree.bracket = Some(bracket);
 }
 
-/// Marks the holders and the closest nodes. Until a copy is expected, the latter show the progress of the lookup.
+/// Marks the holders and the k closest nodes. Until the closest nodes are expected to have a copy, their marks show the
+/// state of the lookup's requests to them.
 fn mark_copies(census: &mut Census, copies: &Copies, requests: &[(PeerId, Mark)]) {
     for (peer, mark) in copies.holder_marks().take(MAX_MARKS_PER_KIND) {
         census.mark(peer, mark);

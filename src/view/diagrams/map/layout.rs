@@ -1,6 +1,10 @@
 //! Arranges a tree in an area. The result depends only on the tree, the room and the theme.
 //!
-//! `columns` divides the nodes into runs, `grid` places those, and the other modules draw one part each.
+//! `columns` groups the nodes into columns, `grid` positions the columns, and `forks`, `leaf`, `pile` and `labels` each
+//! draw one part into a [`Figure`].
+//!
+//! A *column* is a leaf, a pile, a run of empty levels or the center, and is several terminal *cells* wide. Its *stem*
+//! is the vertical line that leads down to it. Leaves and piles stand on the *ground*, with their labels below it.
 
 mod columns;
 mod figure;
@@ -23,17 +27,18 @@ use figure::Figure;
 use grid::Grid;
 use scale::Scale;
 
-/// The room for two piles beside the center.
+/// The smallest area in which a map is drawn. It has room for two piles and the center.
 pub(super) const MIN_SIZE: Size = Size::new(24, 6);
 
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Room {
     pub(super) size: Size,
-    /// The height that remains when captions and results are long. The columns fit into that, so they stay in place.
+    /// The height that remains when captions and results are long. The columns are chosen for this height, so that they
+    /// do not move as those texts change.
     pub(super) least_height: u16,
 }
 
-/// Returns the figure of a tree, which is empty below [`MIN_SIZE`].
+/// Lays out a tree as positioned pieces of text. The result is empty if the room is smaller than [`MIN_SIZE`].
 pub(super) fn arrange(tree: &Tree, room: Room, theme: &Theme) -> Figure {
     let mut figure = Figure::default();
     if room.size.width < MIN_SIZE.width || room.size.height < MIN_SIZE.height {
@@ -65,7 +70,7 @@ fn legend(figure: &Figure, grid: &Grid) -> Legend {
         Scale::Bars { .. } => Some((scale::bar_glyph(theme), theme.frame, "nodes")),
     };
     let mut marks: Vec<Mark> = figure.marks.iter().copied().collect();
-    // Plain nodes have one entry, whether they are drawn one by one or as a mass.
+    // If piles are drawn as Braille dots or bars, their legend entry also covers the glyph of a single plain node.
     let plain = marks.pop_if(|mark| *mark == Mark::Plain && mass.is_some());
     let mut legend = mark::legend(&marks, theme);
     if let Some((glyph, style, meaning)) = mass {

@@ -8,7 +8,8 @@ use kadscope_engine::state::{
     demo::{DemoNode, LifecycleState, NodeRole},
 };
 
-/// The kinds of nodes, most important first. When room runs out, the last ones are the first to be only counted.
+/// A node's role or state, most important first. When a pile has no room to show every marked node, the earlier marks
+/// get their glyphs first, and the rest are reduced to counts.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub(super) enum Mark {
     ThisNode,
@@ -52,7 +53,8 @@ impl Mark {
         matches!(self, Self::Holder | Self::ProviderHolder | Self::Sent | Self::OtherValue | Self::CutOffHolder)
     }
 
-    /// Returns what is wrong with a demo node, as seen from one side of a partition.
+    /// Returns what is wrong with a demo node, if anything. If the network is partitioned, `own_side` is this node's
+    /// partition, and an otherwise healthy node in another partition counts as cut off.
     pub(super) fn for_demo_fault(node: &DemoNode, own_side: Option<u32>) -> Option<Self> {
         match (node.state, node.role) {
             (LifecycleState::Stopped, _) => Some(Self::Stopped),
@@ -165,7 +167,7 @@ impl Mark {
         }
     }
 
-    /// Returns the word that follows the number of such nodes below a pile.
+    /// Returns the word that follows a count of nodes with this mark below a pile, such as "down" in "12 down".
     pub(super) fn tally_word(self) -> &'static str {
         match self {
             Self::Stopped => "down",
@@ -180,7 +182,7 @@ impl Mark {
     }
 }
 
-/// Explains some marks. Those that share a glyph share an entry.
+/// Returns the legend for `marks`. Marks with the same glyph share an entry, as in "stopped or failed".
 pub(super) fn legend(marks: &[Mark], theme: &Theme) -> Legend {
     let mut legend = Legend::default();
     for mark in marks.iter().filter(|mark| **mark != Mark::ThisNode) {

@@ -43,7 +43,7 @@ pub(crate) fn draw_own_table(canvas: &mut Canvas, area: Rect, scene: &Scene, pan
     draw_tree(canvas, area, scene, &tree)
 }
 
-/// Draws the first buckets of a node that is alone.
+/// Draws the map of a node that has no peers yet, with as many empty buckets as fit. Returns the legend.
 pub(crate) fn draw_empty_table(canvas: &mut Canvas, area: Rect, scene: &Scene) -> Legend {
     let mut tree = own_tree(scene, Source::None, Pane::Peers);
     tree.level_mut(scene.state.bucket_count() - 1);
@@ -52,7 +52,8 @@ pub(crate) fn draw_empty_table(canvas: &mut Canvas, area: Rect, scene: &Scene) -
     draw_figure(canvas, area, scene, &tree, area.height)
 }
 
-/// Draws this node's routing table among all nodes that are known to exist, below a sentence about it.
+/// Draws the map of all nodes that are known to exist, and marks those in this node's routing table. A sentence above
+/// the map says how many of them the table has.
 pub(super) fn draw_in_network(canvas: &mut Canvas, area: Rect, scene: &Scene) -> Legend {
     let source = Source::widest(scene);
     let tree = own_tree(scene, source, source.pane());

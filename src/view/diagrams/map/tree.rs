@@ -15,34 +15,36 @@ pub(super) struct Tree {
     pub(super) id_bits: u16,
     /// Says which nodes are counted, as in "all 200 nodes".
     pub(super) scope: String,
-    /// The word for the same after a number, as in "72 known".
+    /// The word that follows the size of a pile: "nodes", or "known" as in "72 known".
     pub(super) unit: &'static str,
-    /// The nodes by the length of the prefix that they share with the center. A central node is in no level.
+    /// The levels, indexed by common prefix length with the center. A node that is itself the center is in no level.
     pub(super) levels: Vec<Level>,
-    /// The nodes that are known one by one, by their distance to the center. The levels count them too.
+    /// The nodes that are stored individually, with a name and a mark, keyed by their distance to the center. All other
+    /// nodes are only counted. The counts in `levels` include both kinds.
     pub(super) nodes: BTreeMap<Distance, Node>,
-    /// Up to this distance, `nodes` has every node. Only those can be leaves.
+    /// The distance up to which `nodes` is complete. The nodes within this distance are called *listed*, and only they
+    /// can be drawn as leaves.
     pub(super) listed_until: Option<Distance>,
     /// The k closest nodes, if the center is a key.
     pub(super) closest: BTreeSet<Distance>,
     pub(super) bracket: Option<Bracket>,
     /// The width of the longest ID.
     pub(super) id_width: usize,
-    /// The peer of each hop. This is `None` if the map is not about a lookup.
+    /// The distance of the route's peer at each hop, or `None` if the map is not about a lookup.
     pub(super) route: Option<Vec<Distance>>,
     pub(super) own_copy: Option<Mark>,
-    /// Whether a diagram above the tree already has the key.
+    /// Whether the map is below a lookup diagram. That diagram shows the key's name and hash, so the map omits them.
     pub(super) is_below_lookup: bool,
     /// Whether the map has no rows for a heading or a bracket.
     pub(super) is_compact: bool,
-    /// Whether the route gets no sentence.
+    /// Whether to omit the sentence below the tree that describes the route.
     pub(super) hides_route: bool,
     /// The number of peers in this node's routing table.
     pub(super) table_size: usize,
     pub(super) selected_level: Option<u16>,
     /// Whether a quiz forbids saying how many nodes there are.
     pub(super) hides_counts: bool,
-    /// Whether it also forbids drawing them, so that they cannot be counted.
+    /// Whether a quiz also forbids drawing the nodes, because the user could count them.
     pub(super) hides_nodes: bool,
     /// Whether a guess forbids naming the nodes that have no mark.
     pub(super) hides_names: bool,
@@ -60,9 +62,9 @@ pub(super) enum Center {
 pub(super) struct Level {
     /// The number of nodes, including stopped ones.
     pub(super) count: usize,
-    /// How many of the nodes that are not in [`Tree::nodes`] have each fault.
+    /// For each fault, the number of nodes that have it. Nodes in [`Tree::nodes`] are not included.
     pub(super) tallies: BTreeMap<Mark, usize>,
-    /// Selects the closest node of the level.
+    /// The target of a click on the level's pile, which selects the level's closest node.
     pub(super) on_pile_click: Option<ClickTarget>,
     pub(super) on_branch_click: Option<ClickTarget>,
 }
@@ -79,7 +81,8 @@ pub(super) struct Node {
 #[derive(Clone, Debug)]
 pub(super) struct Bracket {
     pub(super) subject: String,
-    /// Labels that say how many of them have the record, if any should. The longest comes first.
+    /// Labels that also say how many of the closest nodes have the record, such as "4 closest: all have it", longest
+    /// first. If there is none or none fits, `subject` is shown instead.
     pub(super) labels: Vec<String>,
     pub(super) is_warning: bool,
 }
@@ -119,7 +122,7 @@ impl Tree {
         matches!(self.center, Center::Key(_))
     }
 
-    /// Returns whether the tree has this node at its center, and no other.
+    /// Returns whether this node is the center and the tree has no other nodes.
     pub(super) fn is_lone(&self) -> bool {
         self.center == Center::ThisNode && self.node_count() == 0
     }
@@ -137,7 +140,8 @@ impl Tree {
         &mut self.levels[index]
     }
 
-    /// Returns the mark that is drawn for a node. This node shows its copy, because its name already says who it is.
+    /// Returns the mark to draw for a node. If this node holds or provides the record, the mark for that replaces `@`,
+    /// because the name "you" already identifies the node.
     pub(super) fn drawn_mark(&self, node: &Node) -> Mark {
         match self.own_copy {
             Some(copy) if node.mark == Mark::ThisNode => copy,

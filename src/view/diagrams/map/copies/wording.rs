@@ -21,7 +21,7 @@ enum Qualifier {
     Honest,
     Reachable,
     Running,
-    /// This node is closer, but has sent the record itself.
+    /// This node would be among the closest, but is excluded because it is the sender of the record.
     Other,
 }
 
@@ -30,7 +30,8 @@ fn format_closest(qualifier: Option<Qualifier>) -> String {
 }
 
 impl Copies<'_> {
-    /// `closer_faults` are those of the demo nodes that would otherwise be among the closest.
+    /// Returns the word that qualifies "closest", if one is needed. `closer_faults` has the fault of each demo node
+    /// that is close enough to be among the k closest, but is excluded as faulty.
     fn qualifier(&self, closer_faults: &[Mark]) -> Option<Qualifier> {
         if !self.scene.demo.exists() {
             Some(Qualifier::Known)
@@ -91,7 +92,8 @@ impl Copies<'_> {
         Bracket { subject, labels, is_warning: self.is_expected() && held + unchecked < total }
     }
 
-    /// Says where the record is, and what else explains the map. `name` is the quoted key.
+    /// Returns the text above the map: a headline that says where the record is, and remarks such as "n7 joined later."
+    /// `name` is the quoted key.
     pub(in crate::view::diagrams::map) fn answer(&self, name: &str, closer_faults: &[Mark]) -> Answer {
         let headline = match self.describe_providers(name) {
             Some(providers) => format!("{providers} {}", self.describe_pointers(closer_faults)),

@@ -17,21 +17,24 @@ use crate::view::{
 };
 use kadscope_engine::dht::{Distance, KEY_BITS, Position};
 
-/// The number of outermost levels that get their own columns first, because they show the halving.
+/// How many of the farthest levels have priority for a column of their own. They show that each level has about half as
+/// many nodes as the one before.
 const OUTER_LEVELS: usize = 5;
-/// A narrower column has no room for the bit above it.
+/// The minimum width of a column. A narrower column would have no room for the bit on the line above it.
 const MIN_WIDTH: usize = 3;
 const LONG_NAME_WIDTH: usize = 6;
 const EMPTY_WIDTH: usize = "empty".len();
-/// Leaves beyond the k closest must leave this width to each pile, so that its nodes can still be told apart.
+/// The width that each pile must keep when nodes beyond the k closest are split off as leaves, so that the nodes in the
+/// piles can still be told apart.
 const COMFORTABLE_PILE_WIDTH: usize = 8;
-/// A pile of the closest nodes keeps a glyph for each up to this height, whatever the scale.
+/// A pile of the closest nodes is drawn with one glyph per node at any scale, as long as that takes at most this many
+/// rows.
 const MAX_ROWS_OF_MARKS: usize = 4;
 
 /// The leading bits that some nodes have in common.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Prefix {
-    /// A position that starts with them.
+    /// Any position that starts with the prefix. Only its first `len` bits matter.
     pub(super) sample: Position,
     pub(super) len: u16,
 }
@@ -56,14 +59,15 @@ pub(super) enum Shape {
 pub(super) struct Column {
     pub(super) shape: Shape,
     pub(super) count: usize,
-    /// The lengths of the prefixes that its nodes share with the center.
+    /// The range of common prefix lengths that the column's nodes have with the center.
     pub(super) cpls: RangeInclusive<u16>,
-    /// What is known of its farthest and its nearest node.
+    /// The known leading bits of the column's farthest node: all bits of a listed node, or else the prefix of its
+    /// level. `near` is the same for the nearest node.
     pub(super) far: Prefix,
     pub(super) near: Prefix,
-    /// The distances of its nodes that are listed, nearest first.
+    /// The distances of the column's listed nodes (see [`Tree::listed_until`]), nearest first.
     listed: Vec<Distance>,
-    /// The levels whose other nodes are in it.
+    /// The levels whose unlisted nodes belong to this column.
     unlisted: Vec<u16>,
 }
 
@@ -100,7 +104,7 @@ impl Column {
         Self::new(Shape::Center, 0, KEY_BITS..=KEY_BITS, Prefix { sample: tree.position, len: KEY_BITS })
     }
 
-    /// Joins neighbors, given from the farthest to the nearest.
+    /// Merges adjacent columns, ordered from the farthest to the nearest, into a pile. A single column stays as it is.
     fn join(parts: &[Self]) -> Self {
         let [first, .., last] = parts else { return parts[0].clone() };
         Self {
@@ -114,7 +118,7 @@ impl Column {
         }
     }
 
-    /// Returns its nodes that are known one by one, nearest first.
+    /// Returns the entries of [`Tree::nodes`] that belong to this column, nearest first.
     pub(super) fn nodes<'a>(&self, tree: &'a Tree) -> Vec<(&'a Distance, &'a Node)> {
         let is_inside = |distance: &Distance| {
             if Some(*distance) <= tree.listed_until {
@@ -126,7 +130,7 @@ impl Column {
         tree.nodes.iter().filter(|(distance, _)| is_inside(distance)).collect()
     }
 
-    /// Counts the faults of its other nodes.
+    /// Counts the faults of the column's nodes that are not in [`Tree::nodes`].
     pub(super) fn tallies(&self, tree: &Tree) -> BTreeMap<Mark, usize> {
         let mut tallies = BTreeMap::new();
         let counts = self.unlisted.iter().flat_map(|cpl| &tree.levels[usize::from(*cpl)].tallies);
@@ -151,7 +155,8 @@ impl Column {
         let leaf_width = tree.id_width.max(MIN_WIDTH);
         match (self.shape, &tree.center) {
             (Shape::Leaf, _) => leaf_width,
-            // A pile names a node after its glyph. Long names come with large counts, which need the blank's room too.
+            // A pile needs room for a glyph followed by a name. Long names imply a large network, whose counts are long
+            // too, so the pile then gets one more cell.
             (Shape::Pile, _) if leaf_width >= LONG_NAME_WIDTH => leaf_width + 2,
             (Shape::Pile, _) => (leaf_width + 1).max(EMPTY_WIDTH),
             (Shape::Center, Center::Peer(name)) => text::width("◆ ") + text::width(name),
@@ -159,13 +164,14 @@ impl Column {
         }
     }
 
-    /// Returns the height of a pile of marks, which has only nodes that are at least as close as the k closest.
+    /// Returns the rows that the column needs to give each node a glyph, at `width` glyphs per row. Returns `None` if
+    /// any of its nodes is unlisted or lies beyond the k closest, or if that takes more than `MAX_ROWS_OF_MARKS` rows.
     pub(super) fn rows_of_marks(&self, tree: &Tree, width: usize) -> Option<usize> {
         let is_close = self.unlisted.is_empty() && self.listed.last() <= tree.closest.last();
         Some(self.count.div_ceil(width)).filter(|rows| is_close && *rows <= MAX_ROWS_OF_MARKS)
     }
 
-    /// Returns the rows that it needs between its fork and its name. A pile has its count on top.
+    /// Returns the minimum number of rows between the column's fork and the ground, including a row for a pile's count.
     fn min_height(&self, tree: &Tree) -> usize {
         match self.shape {
             Shape::Pile => 1 + self.rows_of_marks(tree, self.min_width(tree)).unwrap_or(1),
@@ -179,12 +185,12 @@ fn branch_prefix(tree: &Tree, cpl: u16) -> Prefix {
     Prefix { sample: tree.position.flipped(cpl), len: KEY_BITS.min(cpl + 1) }
 }
 
-/// Returns the number of bits that the nodes on both sides of the left edge of a column share.
+/// Returns the common prefix length of the two nodes that meet at the cut between columns `index - 1` and `index`.
 pub(super) fn cut_depth(columns: &[Column], index: usize) -> u16 {
     columns[index - 1].near.shared_with(columns[index].far).len
 }
 
-/// Returns the forks that lead to the columns, each before those below it.
+/// Returns the forks that lead to the columns. A parent fork always comes before its children.
 pub(super) fn find_forks(columns: &[Column]) -> Vec<Fork> {
     let depths: Vec<u16> = (1..columns.len()).map(|index| cut_depth(columns, index)).collect();
     let mut forks = Vec::new();
@@ -213,7 +219,8 @@ pub(super) fn min_height(tree: &Tree, columns: &[Column]) -> usize {
     columns.iter().zip(depths).map(|(column, depth)| depth + 1 + column.min_height(tree)).max().unwrap_or(0)
 }
 
-/// Returns the columns for a width and a height above the ground, from the farthest to the center.
+/// Divides the tree into columns that fit into `width` cells and `height` rows above the ground. The farthest column
+/// comes first, and the center last.
 pub(super) fn choose(tree: &Tree, width: usize, height: usize) -> Vec<Column> {
     if tree.node_count() == 0 {
         return empty_columns(tree, width, height);
@@ -230,7 +237,8 @@ pub(super) fn choose(tree: &Tree, width: usize, height: usize) -> Vec<Column> {
     for cut in bracket_cuts.chain(outer_cuts.iter().copied()) {
         plan.try_cuts([cut], 0);
     }
-    // The closest nodes come before the levels just outside of them, which are the first to share a column.
+    // Cut between the levels of the k closest nodes first, so that the middle levels just beyond them are the first to
+    // share a column when room runs out.
     let end_of_farthest = near_cuts.iter().filter(|cut| **cut > first_near).take(1);
     for cut in end_of_farthest.chain(near_cuts.iter().rev()) {
         plan.try_cuts([*cut], 0);
@@ -243,7 +251,8 @@ pub(super) fn choose(tree: &Tree, width: usize, height: usize) -> Vec<Column> {
     plan.shows_gaps &= plan.fits(0);
     let has_closest_leaves = closest.iter().rev().all(|index| plan.try_cuts([*index, index + 1], 0));
 
-    // Other leaves come a whole branch at a time, so that no pile is mistaken for one.
+    // Split the remaining nodes into leaves a whole level at a time, starting with the nearest. A pile with only part
+    // of a level could be mistaken for the whole level.
     let mut end = parts.len();
     for start in branch_cuts.into_iter().rev().chain([0]) {
         let is_listed = parts[start..end].iter().all(|part| part.shape == Shape::Leaf);
@@ -281,7 +290,7 @@ fn smallest_parts(tree: &Tree) -> Vec<Column> {
 struct Plan<'a> {
     tree: &'a Tree,
     parts: Vec<Column>,
-    /// The parts that start a column, apart from the first.
+    /// The indexes in `parts` at which a new column starts. Index 0 is implied.
     cuts: BTreeSet<usize>,
     /// Whether empty levels between the columns have a column too.
     shows_gaps: bool,
@@ -290,7 +299,8 @@ struct Plan<'a> {
 }
 
 impl Plan<'_> {
-    /// Makes some cuts if the tree fits with all of them, and with piles of at least this width.
+    /// Adds all of `cuts` if the tree then still fits with piles at least `pile_width` wide, and otherwise adds none.
+    /// Returns whether the cuts are in place.
     fn try_cuts(&mut self, cuts: impl IntoIterator<Item = usize>, pile_width: usize) -> bool {
         let before = self.cuts.clone();
         self.cuts.extend(cuts.into_iter().filter(|cut| (1..self.parts.len()).contains(cut)));
@@ -317,7 +327,8 @@ impl Plan<'_> {
         let mut next_cpl = 0;
         for end in self.cuts.iter().copied().chain([self.parts.len()]) {
             let column = Column::join(&self.parts[start..end]);
-            // The first fork must be that of the first bit, even if all nodes are on one side of it.
+            // Empty levels before the first node always get a column, so that the top fork stands for the first bit
+            // even if all nodes are on one side of it.
             if *column.cpls.start() > next_cpl && (self.shows_gaps || start == 0) {
                 columns.push(Column::empty(self.tree, next_cpl..=column.cpls.start() - 1));
             }

@@ -1,4 +1,4 @@
-//! The result of a layout: pieces of text that never overlap, relative to the corner of the map.
+//! The result of a layout: pieces of text that never overlap, positioned relative to the map's top left corner.
 
 use std::{collections::BTreeSet, ops::Range};
 
@@ -23,7 +23,7 @@ pub(in crate::view::diagrams::map) struct Piece {
 #[derive(Debug, Default)]
 pub(in crate::view::diagrams::map) struct Figure {
     pub(crate) pieces: Vec<Piece>,
-    /// Later targets are on top.
+    /// The clickable areas. Where two overlap, the later one gets the click.
     pub(crate) click_targets: Vec<(Rect, ClickTarget)>,
     pub(crate) legend: Legend,
     /// The marks that the legend has to explain.
@@ -35,7 +35,7 @@ impl Figure {
         self.pieces.push(Piece { x, y, line: line.into() });
     }
 
-    /// Centers a line on a column, and returns its cells.
+    /// Centers a line of text on the column at `index`, and returns the cells that the text occupies.
     pub(super) fn put_centered(
         &mut self,
         grid: &Grid,

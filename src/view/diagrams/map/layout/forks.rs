@@ -28,7 +28,7 @@ pub(super) fn draw(figure: &mut Figure, grid: &Grid, tops: &[usize]) {
             draw_edge(figure, grid, fork, &side, cells, y);
             figure.put(end_x, y, Span::styled(corner, style));
 
-            // A key is only a place, so no solid line leads to it.
+            // The key and empty levels are places in the keyspace rather than nodes, so their stems are dashed.
             let is_key = grid.columns[side.start].shape == Shape::Center && grid.tree.is_around_key();
             let is_place = is_key || side.len() == 1 && grid.columns[side.start].shape == Shape::Empty;
             for stem_y in y + 1..end_y {
@@ -38,7 +38,7 @@ pub(super) fn draw(figure: &mut Figure, grid: &Grid, tops: &[usize]) {
     }
 }
 
-/// A fork stands in the gap between its two sides, so no lines cross.
+/// Returns the x position of a fork. It is in the gap between the fork's two sides, so that no lines cross.
 pub(super) fn fork_x(grid: &Grid, fork: &Fork) -> usize {
     grid.spans[fork.split].start - 1
 }
@@ -67,7 +67,8 @@ fn draw_edge(figure: &mut Figure, grid: &Grid, fork: &Fork, side: &Range<usize>,
     }
     let label = label.chars().take(cells.len()).collect::<String>();
     let line_style = line_style(grid, side);
-    // The bit that matches the center decides which side is closer. Only on the trunk do the later ones match too.
+    // The first bit on the right side is bold, because it matches the center and makes that side the closer one. Later
+    // bits are bold only on the trunk, where they are sure to match too.
     let mut is_bold = side.start == fork.split;
     let is_trunk = side.end == grid.columns.len();
 
@@ -83,7 +84,8 @@ fn draw_edge(figure: &mut Figure, grid: &Grid, fork: &Fork, side: &Range<usize>,
     figure.put(cells.start, y, text.chars().map(to_span).collect::<Vec<_>>());
 }
 
-/// Returns the bits that all nodes on one side of a fork have next. An ellipsis stands for forks that are not drawn.
+/// Returns the label of the line from a fork to one of its sides: the bits that all nodes on that side share after the
+/// fork's own prefix. An ellipsis stands for forks that are not drawn.
 pub(super) fn edge_label(grid: &Grid, fork: &Fork, side: &Range<usize>) -> String {
     let id_bits = grid.tree.id_bits;
     let start = common_prefix(grid, &fork.columns).len;

@@ -28,21 +28,23 @@ use crate::view::{
 };
 use kadscope_engine::dht::{Distance, IdSpace};
 
-/// The number of providers that a pile names below the ground. It only marks or counts any others.
+/// The maximum number of providers that a pile names below the ground. Further providers are only marked or counted.
 pub(super) const MAX_NAMED_PROVIDERS: usize = 2;
 const MAX_STEP: usize = 3;
-/// The tree of a lone node has no piles to fill its area, so its branches grow instead.
+/// The maximum number of rows from one fork to the next if this node has no peers. Such a tree has no piles to fill its
+/// area, so its branches are longer instead.
 const MAX_LONE_STEP: usize = 4;
 const MAX_LONE_WIDTH: usize = 22;
 const MAX_LEAF_WIDTH: usize = 12;
 const MAX_PILE_WIDTH: usize = 17;
-/// Slim piles are tried first, because their heights are easier to compare.
+/// The number of glyphs per row of a pile to try first. The heights of slim piles are easier to compare.
 const SLIM_GLYPHS_PER_ROW: usize = 5;
 const MIN_BRAILLE_WIDTH: usize = 3;
-/// With a pile larger than this, labels get only a part of the spare rows.
+/// If any pile has more nodes than this, the labels get only one in `SPARE_ROWS_PER_LABEL` of the spare rows, which
+/// leaves the rest for the piles.
 const MAX_LOW_PILE: usize = 24;
 const SPARE_ROWS_PER_LABEL: usize = 4;
-/// Fewer bits would not look like the start of a hash.
+/// The minimum number of hash bits to show below a leaf. Fewer would not look like the start of a hash.
 const MIN_SHOWN_BITS: usize = 4;
 
 /// A row of text below the leaves.
@@ -53,7 +55,7 @@ pub(super) enum LeafRow {
     Id,
     /// This many leading bits of the hash.
     Bits(usize),
-    /// A short ID in the form that the name does not have: in bits, or else as `n7`.
+    /// The node's ID in its other notation: `0111` below `n7`, or `n7` below `0111`.
     ShortId(IdSpace),
     /// The distance from a short ID to the center. It is in decimal, and also in bits if there is room.
     Distance(IdSpace),
@@ -72,17 +74,17 @@ pub(super) struct Grid<'a> {
     pub(super) ground: usize,
     /// What stands below a leaf, from top to bottom.
     pub(super) leaf_rows: Vec<LeafRow>,
-    /// The rows from the ground to the bracket, at most.
+    /// The number of rows reserved for labels between the ground and the bracket.
     pub(super) label_rows: usize,
     pub(super) has_route: bool,
-    /// The column that has this node, unless that is the center.
+    /// The index of the column that contains this node, or `None` if this node is the center or is not on the map.
     own_column: Option<usize>,
     depths: Vec<usize>,
     step: usize,
 }
 
-/// How a map spends its rows. Those that the forks and the names do not need go to the heading first, then to the
-/// route, and then to further labels below the leaves.
+/// How a map's height is divided. After the forks, the nodes and their names have the rows they need, spare rows go to
+/// the heading first, then to the route, and then to further labels below the leaves.
 struct RowBudget {
     has_heading: bool,
     has_route: bool,
@@ -121,7 +123,8 @@ impl<'a> Grid<'a> {
         let mut grid = Self::with_columns(tree, theme, width, columns, &budget);
         grid.leaf_rows = grid.choose_leaf_rows(budget.max_label_rows);
         grid.divide_rows(budget.body, grid.leaf_rows.len());
-        // What the piles need depends on the scale, which is known only now.
+        // The label rows that the piles need depend on the scale, which `divide_rows` has just chosen. Divide the rows
+        // again if the piles need more than the leaves.
         let pile_rows = grid.pile_label_rows().min(budget.max_label_rows);
         if pile_rows > grid.label_rows {
             grid.divide_rows(budget.body, pile_rows);
@@ -152,10 +155,10 @@ impl<'a> Grid<'a> {
         }
     }
 
-    /// Returns the rows that the piles can use below the ground.
+    /// Returns how many label rows the piles need below the ground.
     ///
-    /// Each named provider takes one. Dots and bars cannot show marks, so they also need a row for those, one for a
-    /// node of the route, and one for the count of faulty nodes.
+    /// They need one row, plus one for each named provider. Braille dots and bars cannot show marks, so at those
+    /// scales, a route adds a row to name one of its nodes, and faulty nodes add a row for their count.
     fn pile_label_rows(&self) -> usize {
         let tree = self.tree;
         let providers = tree.nodes.iter().filter(|(_, node)| node.mark == Mark::Provider);
@@ -193,10 +196,10 @@ impl<'a> Grid<'a> {
         }
     }
 
-    /// Returns how many bits of its hash each leaf shows: enough to reach the deepest fork, as far as they fit.
+    /// Returns how many bits of its hash each leaf shows: enough to reach the deepest fork, or as many as fit.
     ///
-    /// Returns `None` if they would end before the last branch of the trunk, because the closest leaves would then all
-    /// show the same bits.
+    /// Returns `None` if too few bits fit to reach the last branch off the trunk, because the closest leaves would then
+    /// all show the same bits.
     fn hash_bit_count(&self) -> Option<usize> {
         let width = self.leaves().map(|index| self.spans[index].len()).min().unwrap_or(0);
         let deepest_fork = (1..self.columns.len()).map(|cut| usize::from(columns::cut_depth(&self.columns, cut))).max();
@@ -210,7 +213,8 @@ impl<'a> Grid<'a> {
         (0..self.columns.len()).filter(|index| self.columns[*index].shape == Shape::Leaf)
     }
 
-    /// Divides the rows between the first fork and the bracket. A small tree does not stretch to fill them.
+    /// Reserves `label_rows` of `rows` for labels, and fits the tree into the rest by setting `scale`, `step` and
+    /// `ground`. A small tree is not stretched to fill its rows.
     fn divide_rows(&mut self, rows: usize, label_rows: usize) {
         self.label_rows = label_rows;
         (self.scale, self.step) = self.choose_scale(rows - label_rows);
@@ -218,11 +222,13 @@ impl<'a> Grid<'a> {
         self.ground = self.top + with_stems.min(rows - label_rows);
     }
 
-    /// Returns the most detailed scale at which all piles fit, and the steepest trunk that leaves room for them.
+    /// Returns the most detailed scale at which all piles fit into `rows`, and the largest step (the rows from one fork
+    /// to the next) that leaves room for the piles.
     fn choose_scale(&self, rows: usize) -> (Scale, usize) {
         let width = self.piles().map(|index| self.spans[index].len()).min().unwrap_or(MAX_PILE_WIDTH);
         let glyph_scales = |stride: usize| {
-            // Each glyph takes a whole stride, so that the gap between two piles is wider than those inside them.
+            // Count a full stride for the last glyph of a row too, so that the gap between two piles is wider than the
+            // gaps between their glyphs.
             let most = width / stride;
             (SLIM_GLYPHS_PER_ROW.min(most)..=most).map(move |per_row| Scale::Glyphs { per_row, stride })
         };
@@ -248,7 +254,7 @@ impl<'a> Grid<'a> {
 
     fn needed_rows(&self, scale: Scale, step: usize) -> usize {
         let below_fork = |index: usize| match self.columns[index].shape {
-            // No mark may stand directly above "you", which can cost a row.
+            // Reserve an extra row in this node's pile, because marked nodes are kept out of the row just above "you".
             Shape::Pile if scale.has_glyphs() && self.own_column == Some(index) => {
                 2 + scale.rows(self.columns[index].count - 1)
             }
@@ -264,7 +270,7 @@ impl<'a> Grid<'a> {
         (0..self.columns.len()).map(|index| self.depths[index] * step + 1 + below_fork(index)).max().unwrap_or(0)
     }
 
-    /// Returns the nearest node of a column that is known by name.
+    /// Returns the column's listed node that is nearest to the center. For a leaf, this is its only node.
     pub(super) fn node_of(&self, index: usize) -> Option<&'a Node> {
         self.tree.nodes.get(self.columns[index].nearest_listed()?)
     }
@@ -296,7 +302,8 @@ impl<'a> Grid<'a> {
     }
 }
 
-/// Returns the cells of each column. Spare width goes to the piles twice as fast as to the others.
+/// Returns the range of cells that each column occupies. Spare width is handed out in rounds, in which a pile grows by
+/// two cells and other columns by at most one.
 fn place(tree: &Tree, columns: &[Column], width: usize) -> Vec<Range<usize>> {
     let mut widths: Vec<usize> = columns.iter().map(|column| column.min_width(tree)).collect();
     let mut spare = (width + 1).saturating_sub(widths.iter().map(|width| width + 1).sum());

@@ -13,12 +13,13 @@ use crate::view::{
     widgets::{bits, line, text},
 };
 
-/// The label of the trunk has at least this many bits, and at most twice as many.
+/// The minimum number of bits of the center's hash to show beside the first fork. A deep tree shows up to twice as
+/// many.
 const MIN_TRUNK_BITS: u16 = 8;
-/// The corners of a bracket, and a blank on both sides of its label.
+/// The width that a bracket needs in addition to its label: two corners, and a blank on each side of the label.
 const BRACKET_MARGIN: usize = 4;
 
-/// The bracket of the k closest nodes, before it has a row.
+/// The bracket of the k closest nodes, with its text and x position. Its row is chosen after the columns are drawn.
 pub(super) struct PlannedBracket {
     x: usize,
     line: Line<'static>,
@@ -43,7 +44,8 @@ pub(super) fn plan_bracket(grid: &Grid) -> Option<PlannedBracket> {
         return Some(PlannedBracket { x: cells.start, line: Line::styled(format_bracket(label, cells.len()), style) });
     }
 
-    // The label must keep its qualifier, so it moves to the side that has more room.
+    // No label fits inside the bracket. Shortening the label would lose a qualifier such as "running" in
+    // "4 closest running", so put it beside the bracket, on the side that has more room.
     let bare = format_bracket("", cells.len());
     let (x, text) = if cells.start >= grid.width - cells.end {
         let label = text::truncate(&bracket.subject, cells.start.saturating_sub(1));
@@ -59,7 +61,8 @@ fn format_bracket(label: &str, width: usize) -> String {
     format!("╰{label:─^inside$}╯", inside = width - 2)
 }
 
-/// Returns the rows that a pile has below the ground. It can use that of the bracket if nothing else does.
+/// Returns how many rows a pile may use below the ground. In a map around a key, this includes the row reserved for the
+/// bracket, unless the bracket or its label is in the way.
 pub(super) fn rows_below_ground(grid: &Grid, index: usize, bracket: Option<&PlannedBracket>) -> usize {
     let span = &grid.spans[index];
     let is_beside = |bracket: &PlannedBracket| span.end < bracket.x || bracket.cells().end < span.start;
@@ -119,7 +122,7 @@ fn draw_trunk_label(figure: &mut Figure, grid: &Grid) {
     }
 }
 
-/// Names the bucket below each run of columns that belong to the same one.
+/// Labels the buckets in row `y`. Adjacent columns that belong to the same bucket share a label.
 fn draw_buckets(figure: &mut Figure, grid: &Grid, y: usize) {
     let Grid { tree, theme, .. } = *grid;
     let mut first = 0;

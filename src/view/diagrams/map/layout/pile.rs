@@ -1,4 +1,10 @@
-//! Draws a pile: its count, its nodes, and below the ground what its dots cannot show.
+//! Draws a pile: its count on top, then its nodes, and notes below the ground.
+//!
+//! If there is room, each node gets a glyph. Otherwise, the nodes are drawn as a *mass* of Braille dots or a bar, which
+//! cannot show marks. The *notes* name the most important nodes, and show the marks that a mass hides, either as glyphs
+//! or as a *tally* such as "12 down".
+//!
+//! `is_above_you` means that this node belongs to the pile, and is named "you" directly below it.
 
 use std::{collections::BTreeMap, iter};
 
@@ -38,11 +44,11 @@ struct Pile<'a> {
     grid: &'a Grid<'a>,
     index: usize,
     count: usize,
-    /// Those that are known one by one, nearest first.
+    /// The nodes that the tree stores individually, nearest first.
     nodes: Vec<(&'a Distance, &'a Node)>,
-    /// The faults of the others.
+    /// For each fault, the number of nodes that have it and are not in `nodes`.
     tallies: BTreeMap<Mark, usize>,
-    /// The next free row below the ground, and the first one that is not for notes.
+    /// The next free row below the ground. The rows `note_y..note_end` are still available for notes.
     note_y: usize,
     note_end: usize,
 }
@@ -78,7 +84,8 @@ pub(super) fn draw(figure: &mut Figure, grid: &Grid, index: usize, rows_below_gr
     } else if let Some((per_row, stride)) = pile.glyph_layout(is_above_you) {
         pile.draw_glyphs(figure, per_row, stride, is_above_you)
     } else {
-        // Beside "you", a copy without a name would seem to be this node's. The sentence above still counts it.
+        // Leave out unnamed holders next to "you", because their marks would look like this node's copy. The sentence
+        // above the tree still counts them.
         pile.nodes.retain(|(_, node)| !(is_above_you && node.mark.is_copy()));
         let without_room = pile.draw_notes(figure, is_above_you);
         let covered_rows = pile.draw_tallies_over_mass(figure, &without_room);
@@ -92,12 +99,13 @@ pub(super) fn draw(figure: &mut Figure, grid: &Grid, index: usize, rows_below_gr
     grid.ground - height - 1
 }
 
-/// Formats the size of a pile. All piles name their unit if there is room, or else only the first.
+/// Formats the size of a pile, as in "72 nodes" or "72". If not every pile has room for the unit, at most the first
+/// pile shows it.
 fn format_count(grid: &Grid, index: usize) -> String {
     let count = grid.columns[index].count;
     let with_unit = |index: usize| format!("{} {}", grid.columns[index].count, grid.tree.unit);
     let fits = |index: usize, margin: usize| with_unit(index).len() + margin <= grid.spans[index].len();
-    // Columns are one blank apart, which would join two such labels into one phrase.
+    // Require a spare cell: columns are only one blank apart, so labels that fill them would read as one phrase.
     let all_fit = grid.piles().all(|pile| fits(pile, 1));
     if count > 1 && (all_fit || grid.piles().next() == Some(index) && fits(index, 0)) {
         with_unit(index)
@@ -126,7 +134,8 @@ impl Pile<'_> {
         let names_holders = is_above_you && !has_glyphs && !tree.hides_names && provider.is_none();
         let holder = find(|node| node.mark.is_copy()).filter(|_| names_holders);
 
-        // The route has its own sentence, so it leaves the last row to a provider or to the marks of a pile of dots.
+        // A node of the route does not get the last free row if a provider or the marks of a mass need that row,
+        // because the route is also described in a sentence of its own.
         let is_last_row_needed = !has_glyphs || provider.is_some();
         let has_row_for_route = self.note_y + 1 < self.note_end || !is_last_row_needed;
         let is_on_route = |distance: &Distance| tree.route.iter().flatten().any(|hop| hop == distance);
@@ -159,7 +168,8 @@ impl Pile<'_> {
         has_this_node
     }
 
-    /// Returns the glyphs per row and their stride, if each node gets a glyph. A small pile does at any scale.
+    /// Returns the number of glyphs per row and their spacing, or `None` if the pile must be drawn as a mass. A pile
+    /// that is small enough gets glyphs even if the map's scale is Braille dots or bars.
     fn glyph_layout(&self, is_above_you: bool) -> Option<(usize, usize)> {
         if let Scale::Glyphs { per_row, stride } = self.grid.scale {
             return Some((per_row, stride));
@@ -170,7 +180,7 @@ impl Pile<'_> {
         layouts.into_iter().find(|(per_row, _)| self.count <= per_row * max_rows.min(room))
     }
 
-    /// Draws a glyph for each node, with the marks on top. Returns the height.
+    /// Draws a glyph for each node, with the marked nodes at the top of the pile. Returns the height.
     fn draw_glyphs(&self, figure: &mut Figure, per_row: usize, stride: usize, is_above_you: bool) -> usize {
         let known = self.nodes.iter().map(|(_, node)| Glyph { mark: node.mark, on_click: node.on_click });
         let tallied = self.tallies.iter().flat_map(|(mark, count)| iter::repeat_n(*mark, *count));
@@ -178,7 +188,7 @@ impl Pile<'_> {
         let mut glyphs: Vec<Glyph> = known.chain(others).take(self.count).collect();
         glyphs.sort_by_key(|glyph| std::cmp::Reverse(glyph.mark));
 
-        // A mark directly above "you" would seem to be this node's.
+        // Above "you", put only plain nodes in the bottom row, because a mark there would seem to be this node's.
         let plain_count = glyphs.iter().filter(|glyph| glyph.mark == Mark::Plain).count();
         let first_row_len = if is_above_you { plain_count } else { glyphs.len() }.min(per_row);
         let (first_row, rest) = glyphs.split_at(first_row_len);
@@ -202,14 +212,15 @@ impl Pile<'_> {
         }
     }
 
-    /// Shows the marks of a pile of dots or a bar: a row of single nodes, and a count for each kind that is too many.
+    /// Draws the marks that a mass hides, below the ground: one row with a glyph for each marked node, and then a tally
+    /// for each mark whose nodes are not in that row.
     ///
-    /// Returns the counts for which there was no room below the ground.
+    /// Returns the tallies for which there was no room.
     fn draw_notes(&mut self, figure: &mut Figure, is_above_you: bool) -> BTreeMap<Mark, usize> {
         let mut counts = self.tallies.clone();
         let mut singles: Vec<Glyph> = Vec::new();
         for (_, node) in self.nodes.iter().filter(|(_, node)| node.mark != Mark::Plain) {
-            // A bucket is counted as a whole, whichever of its peers are connected.
+            // Count connected peers with the other routing table entries, so that a bucket gets a single total.
             let mark = if node.mark == Mark::Connected { Mark::InTable } else { node.mark };
             *counts.entry(mark).or_default() += 1;
             singles.push(Glyph { mark, on_click: node.on_click });
@@ -247,7 +258,8 @@ impl Pile<'_> {
         counts
     }
 
-    /// Writes the counts that matter in place of the pile's lowest rows, and returns the number of those rows.
+    /// Writes the important tallies that did not fit below the ground, such as those of holders and faults, in place of
+    /// the bottom rows of the mass. Returns the number of rows used.
     fn draw_tallies_over_mass(&self, figure: &mut Figure, counts: &BTreeMap<Mark, usize>) -> usize {
         // The pile's own count needs a row below the fork.
         let rows = (self.grid.fork_y_of(self.index) + 2..self.grid.ground).rev();
@@ -261,19 +273,20 @@ impl Pile<'_> {
         height
     }
 
-    /// Returns the lines of a count, or none if no wording fits.
+    /// Formats a tally, such as "12 down", in at most `max_lines` lines. Returns no lines if no wording fits.
     fn format_tally(&self, mark: Mark, count: usize, max_lines: usize) -> Vec<String> {
         let count = format_compact(count);
-        // If the pile itself counts known peers, that word is taken.
+        // If the pile's size already reads "72 known", say "in table" here, so that "known" has only one meaning.
         let word = if mark.tally_word() == self.grid.tree.unit { "in table" } else { mark.tally_word() };
         let mut wordings = vec![vec![format!("{count} {word}")], vec![count.clone(), word.to_owned()]];
-        // A row of "13k ×" and "6k ×" would read as a product.
+        // Put `×` in parentheses, because "13k ×" next to "6k ×" would read as a multiplication.
         if mark.glyph() == Mark::Stopped.glyph() {
             wordings.push(vec![format!("{count}({})", mark.glyph())]);
         } else {
             wordings.insert(1, vec![format!("{count} {}", mark.glyph())]);
         }
-        // A number that does not fit is larger than the width.
+        // As a last resort, fill the row with glyphs. This never overstates the count, because a number that is too
+        // long to fit is greater than the column's width.
         wordings.push(vec![mark.glyph().repeat(self.width())]);
         let fits = |lines: &Vec<String>| {
             lines.len() <= max_lines && lines.iter().all(|line| text::width(line) <= self.width())
@@ -281,7 +294,8 @@ impl Pile<'_> {
         wordings.into_iter().find(fits).unwrap_or_default()
     }
 
-    /// Returns "21 of 25", or nothing. Below "you", a bare count would seem to be all that this node knows.
+    /// Formats how many of the routing table's peers are in this pile, as in "21 of 25 known". Returns no lines if that
+    /// does not fit. Below "you", a bare "21 known" would read as the size of the whole table.
     fn format_share_of_table(&self, count: usize, max_lines: usize) -> Vec<String> {
         let share = format!("{count} of {}", self.grid.tree.table_size);
         let wordings = [format!("{share} known"), format!("{share} {}", Mark::InTable.glyph()), share];
@@ -317,7 +331,8 @@ impl Pile<'_> {
     }
 }
 
-/// Returns one character of a row of `count` dots, which fill it from the bottom up.
+/// Returns the character at index `cell` in a row of `width` Braille characters that shows `count` dots in total. The
+/// dots fill the whole row from the bottom up.
 fn braille_cell(count: usize, cell: usize, width: usize) -> char {
     let is_set = |dot: usize| dot / 2 * 2 * width + 2 * cell + dot % 2 < count;
     let dots: u32 = (0..STEPS_PER_CELL).filter(|dot| is_set(*dot)).map(|dot| BRAILLE_DOTS[dot]).sum();

@@ -2,13 +2,13 @@
 
 use crate::view::{Charset, Theme};
 
-/// The dots of a Braille character, and the steps of a block character.
+/// The number of dots in a Braille character, which is also the number of heights of a block character (`▁` to `█`).
 pub(super) const STEPS_PER_CELL: usize = 8;
 
 /// The scale that all piles of a map share. It is always linear.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(super) enum Scale {
-    /// One glyph per node, `stride` columns apart.
+    /// One glyph per node, `stride` cells apart.
     Glyphs {
         per_row: usize,
         stride: usize,
@@ -39,12 +39,13 @@ impl Scale {
     }
 }
 
-/// Returns the glyph of a full row of a bar. In ASCII, a block would become the same character as a holder.
+/// Returns the glyph for a full row of a bar. Without Unicode, it is a shade, because a full block would be converted
+/// to the same ASCII character as a holder's `■`.
 pub(super) fn bar_glyph(theme: &Theme) -> &'static str {
     if theme.charset == Charset::Unicode { "█" } else { "▒" }
 }
 
-/// Formats a count in at most four columns, rounding it to thousands if necessary.
+/// Formats a count in at most four cells, rounded to thousands or millions if necessary, as in `13k`.
 pub(super) fn format_compact(count: usize) -> String {
     match count {
         0..1_000 => count.to_string(),

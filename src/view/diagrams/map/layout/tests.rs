@@ -19,14 +19,16 @@ const MARKS: [Mark; 5] = [Mark::Holder, Mark::Missing, Mark::Sybil, Mark::Respon
 struct Case {
     seed: u64,
     tree: Tree,
-    /// The distances of all nodes that exist one by one, nearest first. A large tree has more, which are only counted.
+    /// The distances of the nodes that were given a position, nearest first. A large tree has further nodes, which
+    /// exist only in the counts of its levels.
     distances: Vec<Distance>,
     room: Room,
     theme: Theme,
 }
 
 impl Case {
-    /// Returns a tree of up to a million nodes. Some are far down the trunk, as attackers would be.
+    /// Generates a random case with up to about a million nodes. A few share a very long prefix with the center, as
+    /// attackers would.
     fn new(seed: u64) -> Self {
         let mut rng = Rng::with_seed(seed);
         let mut random_position = || Position::from_preimage(&rng.u64(..).to_be_bytes());
@@ -41,7 +43,8 @@ impl Case {
         tree.own_copy = rng.bool().then_some(Mark::Holder);
         tree.level_mut(0);
 
-        // Moving all nodes down the trunk makes room for levels that are only counted.
+        // Give every generated node at least `counted_levels` bits in common with the center. That leaves the levels
+        // before them free for large numbers of nodes that are only counted.
         let counted_levels = if positions.len() > LISTED_COUNT && rng.bool() { rng.u16(..12) } else { 0 };
         let mut distances: Vec<Distance> = Vec::new();
         for mut other in positions {
@@ -100,7 +103,7 @@ fn distances_in(column: &Column, tree: &Tree) -> Vec<Distance> {
     column.nodes(tree).into_iter().map(|(distance, _)| *distance).collect()
 }
 
-/// Returns the texts in some rows of a column, from the top down.
+/// Returns the row and the text of each piece that starts within `rows` of a column, in the order of drawing.
 fn texts_in(grid: &Grid, figure: &Figure, index: usize, rows: std::ops::Range<usize>) -> Vec<(usize, String)> {
     let pieces = figure.pieces.iter().filter(|piece| rows.contains(&piece.y) && grid.spans[index].contains(&piece.x));
     pieces.map(|piece| (piece.y, piece.line.to_string())).collect()
@@ -182,7 +185,7 @@ fn bits_on_the_way_to_a_column_are_those_of_all_its_nodes() {
     });
 }
 
-/// The piles of the closest nodes are exempt, because each of their nodes keeps its mark at any scale.
+/// Piles of the closest nodes need not follow the scale, because they have a glyph for each node at any scale.
 #[test]
 fn heights_follow_one_scale_and_no_pile_is_blank() {
     for_each_layout(|Case { seed, tree, .. }, grid, figure| {
@@ -243,7 +246,7 @@ fn every_pile_shows_its_most_important_mark() {
             };
 
             let texts = texts_in(grid, figure, index, grid.fork_y_of(index) + 1..grid.ground + grid.label_rows + 1);
-            // Below this node's name, a copy appears with its own node's name or not at all.
+            // Below "you", a holder's mark must come with the holder's name, or else be left out.
             if mark.is_copy() && texts.iter().any(|(_, text)| text.starts_with('@')) {
                 let own_y = texts.iter().find(|(_, text)| text.starts_with('@')).map(|(y, _)| *y);
                 let is_bare = texts.iter().any(|(y, text)| Some(*y) > own_y && text.trim() == mark.glyph());
