@@ -26,13 +26,20 @@
 //! | any | `--present`, at the prompt or in a guess | `Presentation`: a caption and one diagram |
 //! | *large*: at least 80×20 | a caption is about one pane, and the window is under 110 columns or under 30 rows | `Picture`: that pane alone |
 //! | large | any other | `Stacked`; a page or a zoomed pane covers the body |
-//! | *wide and low*: at least 110×12, without `--present` | F6 to F8, a zoomed pane, or a page that no caption is about | `FullWidth`: that pane or page alone |
-//! | wide and low | a caption, unless the user is browsing the peers or the buckets | `CaptionColumn`: the caption left, its picture right |
-//! | wide and low | any other | `Columns`: the lists and the console left, Queries right |
+//! | *wide and short*: at least 110×12, without `--present` | F6 to F8, a zoomed pane, or a page that no caption is about | `FullWidth`: that pane or page alone |
+//! | wide and short | a caption, unless the user is browsing the peers or the buckets | `CaptionColumn`: the caption left, its picture right |
+//! | wide and short | any other | `Columns`: the lists and the console left, Queries right |
 //! | *small*: any other | any | `Tabs`: one pane at a time |
 //!
-//! A *page*, such as the help or the log, opens over the panes. A script's `#! show` says which panes a caption is
-//! about; the first caption of the tour is about all of them.
+//! These terms are used throughout:
+//!
+//! - A *page*, such as the help or the log, opens over the panes.
+//! - The *map* sorts nodes into a binary tree by their hashes. The manual and the screen call it the *tree*.
+//! - A *diagram* is the map, or the drawing of a lookup with one row per peer.
+//! - A *figure* is an illustration that a script requests, as with `#! show xor`. It replaces the usual contents of the
+//!   Queries pane.
+//! - A *picture* is whatever a script's caption is about: a pane, a page, a diagram or a figure. `#! show` chooses it.
+//!   The first caption of the tour is about all panes.
 //!
 //! The modules form layers, each of which uses only those before it: `theme`, `scene`, `widgets`, `diagrams`, `panes`,
 //! `pages`, `chrome` and `export`.
@@ -75,12 +82,13 @@ use widgets::{
     picture,
 };
 
-/// The height that the overlay may take below a page, even in a low window.
+/// The height that the overlay may take below a page, even in a short window.
 const MIN_OVERLAY_HEIGHT: u16 = 7;
-/// A lower pane cannot show the peers that a step of a lookup queries.
+/// The rows that a picture needs to show the peers that one step of a lookup queries.
 const MIN_PICTURE_HEIGHT: u16 = 10;
-/// The lines that few results exceed, without and with a script's caption above them.
+/// The rows to reserve for a command's result. Most results fit.
 const LONG_NOTICE: u16 = 4;
+/// The rows to reserve for a command's result while a script shows a caption.
 const LONG_NOTICE_BELOW_CAPTION: u16 = 2;
 
 /// Draws the whole screen.
@@ -100,7 +108,7 @@ fn choose_layout(window: Rect, scene: &Scene) -> Layout {
     let ui = scene.ui;
     let picture = picture::enlarged_pane(scene, window);
     let class = match WindowClass::new(window) {
-        WindowClass::WideAndLow if ui.is_presenting() => WindowClass::Small,
+        WindowClass::WideAndShort if ui.is_presenting() => WindowClass::Small,
         class => class,
     };
     let arrangement = match class {
@@ -108,11 +116,11 @@ fn choose_layout(window: Rect, scene: &Scene) -> Layout {
         _ if presentation::is_shown(ui) => Arrangement::Presentation,
         WindowClass::Large if picture.is_some() => Arrangement::Picture,
         WindowClass::Large => Arrangement::Stacked,
-        WindowClass::WideAndLow if is_body_covered(ui) && !is_page_a_picture(scene) => Arrangement::FullWidth,
-        WindowClass::WideAndLow if card::has_caption(scene) && !panes::is_list_browsed(scene) => {
+        WindowClass::WideAndShort if is_body_covered(ui) && !is_page_a_picture(scene) => Arrangement::FullWidth,
+        WindowClass::WideAndShort if card::has_caption(scene) && !panes::is_list_browsed(scene) => {
             Arrangement::CaptionColumn
         }
-        WindowClass::WideAndLow => Arrangement::Columns,
+        WindowClass::WideAndShort => Arrangement::Columns,
         WindowClass::Small => Arrangement::Tabs,
     };
     Layout { arrangement, class, picture }
@@ -141,13 +149,13 @@ fn draw_presentation(canvas: &mut Canvas, window: Rect, scene: &Scene) {
 
 fn draw_enlarged_picture(canvas: &mut Canvas, window: Rect, scene: &Scene) {
     let heights = measure(window, scene, notices::height_below_picture(scene, window.width - 2));
-    canvas.borrowed_rows = borrowed_rows(window, heights, Areas::picture);
+    canvas.rows_for_long_result = rows_for_long_result(window, heights, Areas::picture);
     draw_single_body(canvas, &Areas::picture(window, heights), scene);
 }
 
 fn draw_stacked(canvas: &mut Canvas, window: Rect, scene: &Scene) {
     let heights = measure(window, scene, notices::newest_height(scene, window.width - 4, window.height));
-    canvas.borrowed_rows = borrowed_rows(window, heights, Areas::stacked);
+    canvas.rows_for_long_result = rows_for_long_result(window, heights, Areas::stacked);
     let areas = Areas::stacked(window, heights);
     if is_body_covered(scene.ui) {
         draw_single_body(canvas, &areas, scene);
@@ -183,7 +191,7 @@ fn measure(window: Rect, scene: &Scene, notice: u16) -> Heights {
 }
 
 /// Returns the rows that a long result would take from the body.
-fn borrowed_rows(window: Rect, heights: Heights, divide: fn(Rect, Heights) -> Areas) -> u16 {
+fn rows_for_long_result(window: Rect, heights: Heights, divide: fn(Rect, Heights) -> Areas) -> u16 {
     let notice = if heights.card > 1 { LONG_NOTICE_BELOW_CAPTION } else { LONG_NOTICE };
     divide(window, heights).body.height.saturating_sub(divide(window, Heights { notice, ..heights }).body.height)
 }
@@ -194,7 +202,7 @@ fn divide_into_columns(window: Rect, scene: &Scene) -> Areas {
     let card = card::height_in_column(scene, width);
     let areas = Areas::columns(window, Heights { header, card, notice: 0 }, card::has_caption(scene));
 
-    // Only the advice after a failure moves a border.
+    // The console keeps its size, so that the panes stay in place. It grows only if a failure's advice does not fit.
     let usual = areas.notices();
     if notices::problem_height(scene, usual.width - 2, window.height) <= usual.height {
         return areas;
@@ -216,7 +224,7 @@ fn draw_single_body(canvas: &mut Canvas, areas: &Areas, scene: &Scene) {
     let body = overlay.as_ref().map_or(areas.body, |overlay| overlay.area_above(areas.body));
 
     draw_top(canvas, areas, scene);
-    let body = if canvas.layout.picture.is_some() { warn_of_low_window(canvas, body, scene) } else { body };
+    let body = if canvas.layout.picture.is_some() { warn_of_short_window(canvas, body, scene) } else { body };
     match canvas.layout.picture {
         Some(pane) if !is_body_covered(scene.ui) => panes::draw(canvas, body, scene, pane),
         _ => draw_page_or_pane(canvas, body, scene),
@@ -230,7 +238,8 @@ fn draw_top(canvas: &mut Canvas, areas: &Areas, scene: &Scene) {
     card::draw(canvas, areas.card, scene, &footer::displaced_hints(areas.footer, scene));
 }
 
-/// Draws what must follow the body, which the completion menu and the overlay cover.
+/// Draws the footer, the console and the overlay. They come last, because the completion menu and the overlay cover
+/// parts of the body.
 fn draw_bottom(canvas: &mut Canvas, areas: &Areas, overlay: Option<Overlay>, scene: &Scene) {
     footer::draw(canvas, areas.footer, scene);
     console::draw(canvas, areas, overlay.as_ref(), scene);
@@ -260,7 +269,7 @@ fn is_page_a_picture(scene: &Scene) -> bool {
 }
 
 /// Says how many rows a caption's picture needs, if the window has too few. Returns the rest of the area.
-fn warn_of_low_window(canvas: &mut Canvas, area: Rect, scene: &Scene) -> Rect {
+fn warn_of_short_window(canvas: &mut Canvas, area: Rect, scene: &Scene) -> Rect {
     let rows = canvas.frame.area().height;
     let needed = layout::MIN_SIZE_FOR_ALL_PANES.height;
     if rows >= needed || area.height >= MIN_PICTURE_HEIGHT {

@@ -217,8 +217,7 @@ impl State {
     /// Returns the peer, if any, that refuses to add this node to its routing table because this node knows no other
     /// peer.
     pub fn rejected_by(&self) -> Option<PeerId> {
-        self.newcomer_check_by
-            .filter(|peer| self.table_contains_only(peer) && self.peers.program_traits(peer).checks_new_peers)
+        self.newcomer_check_by.filter(|peer| self.table_contains_only(peer) && self.peers.quirks(peer).checks_new_peers)
     }
 
     /// Returns whether the routing table contains no peer other than `peer`.

@@ -71,9 +71,8 @@ pub(super) struct Queries {
     refused_count: usize,
     follow_ups: HashMap<kad::QueryId, FollowUp>,
     pub(super) peer_lookups: PeerLookups,
-    unreported: Vec<UnreportedQuery>,
-    /// The running queries that started while no observer was attached.
-    unobserved: Vec<UnobservedQuery>,
+    unreported_ends: Vec<UnreportedEnd>,
+    unreported_starts: Vec<UnreportedStart>,
     /// The running commands with `--region`, keyed by their initial query.
     regions: HashMap<kad::QueryId, RegionJob>,
     /// This is `None` for a demo node that started with a complete routing table.
@@ -93,15 +92,15 @@ pub(super) enum QueriesEvent {
 }
 
 /// A query whose start was reported, but which finished while no observer was attached. The counts are kad's.
-struct UnreportedQuery {
+struct UnreportedEnd {
     query: QueryId,
     asked: u32,
     answered: u32,
     failed: u32,
 }
 
-/// A query whose start has not been reported yet.
-struct UnobservedQuery {
+/// A running query that started while no observer was attached.
+struct UnreportedStart {
     id: kad::QueryId,
     kind: Kind,
     key: Key,
@@ -170,8 +169,8 @@ impl Queries {
             refused_count: 0,
             follow_ups: HashMap::new(),
             peer_lookups: PeerLookups::default(),
-            unreported: Vec::new(),
-            unobserved: Vec::new(),
+            unreported_ends: Vec::new(),
+            unreported_starts: Vec::new(),
             regions: HashMap::new(),
             size_estimator,
             store_checks: HashSet::new(),
@@ -227,11 +226,11 @@ impl Queries {
 
     /// Reports the queries that have finished while no observer was attached, and the running ones that started then.
     pub(super) fn emit_unreported(&mut self, ctx: &mut Context) {
-        for UnreportedQuery { query, asked, answered, failed } in std::mem::take(&mut self.unreported) {
+        for UnreportedEnd { query, asked, answered, failed } in std::mem::take(&mut self.unreported_ends) {
             let outcome = Outcome { unseen: true, ..Outcome::default() };
             self.commands.emit_result(ctx, query, NodeEvent::QueryFinished { query, asked, answered, failed, outcome });
         }
-        for UnobservedQuery { id, kind, key, known, started_at } in std::mem::take(&mut self.unobserved) {
+        for UnreportedStart { id, kind, key, known, started_at } in std::mem::take(&mut self.unreported_starts) {
             let query = self.report_start(ctx, id, self.reported_kind(id, kind), key, known);
             let ran = Some(started_at.elapsed());
             let call = QueryCall { query, kad: id.to_string(), source: None, quorum: None, needed: None, ran };
@@ -289,7 +288,7 @@ impl Queries {
         };
         if !ctx.is_observed() {
             // The query needs an ID only if an observer is attached before it ends.
-            self.unobserved.push(UnobservedQuery { id, kind, key, known, started_at: Instant::now() });
+            self.unreported_starts.push(UnreportedStart { id, kind, key, known, started_at: Instant::now() });
             return;
         }
 
@@ -396,7 +395,7 @@ impl Queries {
     ) {
         let FinishedQuery { end, timed_out } = finished;
         let QueryEnd { id, counts: [asked, answered, failed], result } = end;
-        self.unobserved.retain(|query| query.id != id);
+        self.unreported_starts.retain(|query| query.id != id);
         let is_bootstrap = matches!(result, Some(QueryResult::Bootstrap(_)));
         if is_bootstrap && !timed_out {
             bootstrap::on_finished(ctx);
@@ -448,7 +447,7 @@ impl Queries {
         if ctx.is_observed() {
             self.commands.emit_result(ctx, query, NodeEvent::QueryFinished { query, asked, answered, failed, outcome });
         } else {
-            self.unreported.push(UnreportedQuery { query, asked, answered, failed });
+            self.unreported_ends.push(UnreportedEnd { query, asked, answered, failed });
         }
         if let Some(FollowUpResult { query, event }) = follow_up_result {
             self.commands.emit_result(ctx, query, event);

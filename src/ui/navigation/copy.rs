@@ -15,7 +15,7 @@ enum Subject<'a> {
     OwnAddress,
     RecordKey(&'a Key),
     /// The peer or key that a query looks for.
-    DialRoutes(&'a Query),
+    QueryTarget(&'a Query),
     /// The value that a query found.
     QueryResult(&'a Query),
 }
@@ -48,12 +48,12 @@ impl Ui {
         };
 
         let (description, text) = match subject {
-            Subject::Peer(peer) | Subject::DialRoutes(&Query { target_peer: Some(peer), .. }) => {
+            Subject::Peer(peer) | Subject::QueryTarget(&Query { target_peer: Some(peer), .. }) => {
                 return self.copy_peer(peer, previous_peer == Some(peer), state, demo);
             }
             Subject::OwnAddress => return self.copy_peer(state.session.peer, true, state, demo),
             Subject::RecordKey(key) => ("record's key".to_owned(), format_key(key, state.chosen_ids())),
-            Subject::DialRoutes(query) => (format!("key of query {}", query.id), query.key.to_string()),
+            Subject::QueryTarget(query) => (format!("key of query {}", query.id), query.key.to_string()),
             Subject::QueryResult(query) => {
                 let (value, _) = query.best_value()?;
                 let text = std::str::from_utf8(value).map_or_else(|_| hex(value), str::to_owned);
@@ -111,7 +111,7 @@ impl Ui {
         }
         match page {
             Page::Query(id) => state.queries.get(*id).map(|query| {
-                if query.values.is_empty() { Subject::DialRoutes(query) } else { Subject::QueryResult(query) }
+                if query.values.is_empty() { Subject::QueryTarget(query) } else { Subject::QueryResult(query) }
             }),
             Page::Record(id) => record_key(*id, state).map(Subject::RecordKey),
             Page::Copies { key, .. } => Some(Subject::RecordKey(key)),
@@ -123,7 +123,7 @@ impl Ui {
 fn row_subject(row: Row, state: &State) -> Option<Subject<'_>> {
     match row {
         Row::Peer(peer) => Some(Subject::Peer(peer)),
-        Row::Query(id) => state.queries.get(id).map(Subject::DialRoutes),
+        Row::Query(id) => state.queries.get(id).map(Subject::QueryTarget),
         Row::Record(id) => record_key(id, state).map(Subject::RecordKey),
         Row::Request(number) => state.requests.get(number).map(|request| Subject::Peer(request.peer)),
         Row::SentRequest(number) => state.requests.outbound.get(number).map(|request| Subject::Peer(request.peer)),

@@ -319,7 +319,7 @@ fn key_hints(scene: &Scene, extra_hints: &[Hint]) -> Part {
         spans.push(Span::styled(key, scene.theme.strong_accent));
         spans.push(Span::styled(format!(" {action}"), scene.theme.quiet));
     }
-    Part { priority: 0, spans }
+    Part { expendability: 0, spans }
 }
 
 /// Returns alternative hints for the suggested command `line`, longest first: the command with each of `notes` in

@@ -28,7 +28,7 @@ use kadscope_engine::{
 
 const LOGO: &str = " kadscope ";
 const SEPARATOR: &str = " · ";
-/// Facts whose priority number is at most this are essential. The header shows this node's address only if all
+/// Facts whose expendability is at most this are essential. The header shows this node's address only if all
 /// essential facts still fit.
 const ESSENTIAL: u8 = 3;
 /// The minimum window width at which the header ends with the function keys F5 to F8.
@@ -119,7 +119,8 @@ fn facts_with_address(scene: &Scene, width: usize) -> Option<Vec<Part>> {
     }
     let facts = facts(scene, width, Some(format_host_and_port(scene.state.address_to_share()?)?));
     let gap = text::width(SEPARATOR);
-    let needed: usize = facts.iter().filter(|fact| fact.priority <= ESSENTIAL).map(|fact| fact.width() + gap).sum();
+    let needed: usize =
+        facts.iter().filter(|fact| fact.expendability <= ESSENTIAL).map(|fact| fact.width() + gap).sum();
     (needed <= width + gap).then_some(facts)
 }
 
@@ -140,7 +141,7 @@ fn facts(scene: &Scene, width: usize, address: Option<String>) -> Vec<Part> {
     let has_address = address.is_some();
     let Scene { state, demo, ui, theme, now, .. } = *scene;
     let session = &state.session;
-    let quiet = |priority: u8, text: String| part(priority, text, theme.quiet);
+    let quiet = |expendability: u8, text: String| part(expendability, text, theme.quiet);
 
     let mut facts = vec![part(0, names::short(scene, &session.peer), theme.strong)];
     if let Some(place) = ui.playback().and_then(|replay| replay.source_name.as_ref()) {
@@ -174,8 +175,8 @@ fn facts(scene: &Scene, width: usize, address: Option<String>) -> Vec<Part> {
         facts.push(quiet(4, format!("latency {}", text::format_short_duration(demo.conditions.latency))));
     }
     if session.record_ttl != RECORD_TTL && session.program.is_none() {
-        let priority = if has_address { ESSENTIAL } else { 4 };
-        facts.push(quiet(priority, format!("TTL {}", text::format_interval(session.record_ttl))));
+        let expendability = if has_address { ESSENTIAL } else { 4 };
+        facts.push(quiet(expendability, format!("TTL {}", text::format_interval(session.record_ttl))));
     }
     if session.mode == Mode::Server && !session.is_demo() {
         facts.push(quiet(4, "server".to_owned()));
@@ -187,8 +188,8 @@ fn facts(scene: &Scene, width: usize, address: Option<String>) -> Vec<Part> {
         Some(Reachability::NotReachable) | None => {}
     }
     if !scene.hides.technical_data {
-        let priority = if has_address && session.protocol != PROTOCOL { ESSENTIAL } else { 6 };
-        facts.push(quiet(priority, text::escape(&session.protocol).into_owned()));
+        let expendability = if has_address && session.protocol != PROTOCOL { ESSENTIAL } else { 6 };
+        facts.push(quiet(expendability, text::escape(&session.protocol).into_owned()));
     }
     if let Some(uptime) = text::format_uptime(now) {
         facts.push(quiet(5, format!("up {uptime}")));
@@ -222,8 +223,8 @@ fn network_name(scene: &Scene) -> String {
 fn badges(scene: &Scene) -> Vec<Part> {
     let Scene { state, demo, ui, theme, now, .. } = *scene;
     let mut badges = Vec::new();
-    let mut add = |priority: u8, text: &str, color: Style| {
-        badges.push(part(priority, format!(" {text} "), theme.badge.patch(color)));
+    let mut add = |expendability: u8, text: &str, color: Style| {
+        badges.push(part(expendability, format!(" {text} "), theme.badge.patch(color)));
     };
 
     if let Some(replay) = ui.playback() {

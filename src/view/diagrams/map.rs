@@ -24,7 +24,7 @@
 //!
 //! `key` and `table` describe a scene as a `Tree`, and `layout` arranges the `Tree` without looking at the scene.
 
-mod census;
+mod builder;
 mod copies;
 mod key;
 mod layout;
@@ -81,31 +81,31 @@ fn draw_answer_and_tree(canvas: &mut Canvas, area: Rect, scene: &Scene, answer: 
     }
     let (top, rest) = split_top(area, to_u16(height));
     canvas.write_lines(top, lines);
-    draw_figure(canvas, rest, scene, tree, least_height(canvas, area))
+    arrange_and_draw(canvas, rest, scene, tree, least_height(canvas, area))
 }
 
 /// Draws a tree, and returns its legend.
 fn draw_tree(canvas: &mut Canvas, area: Rect, scene: &Scene, tree: &Tree) -> Legend {
-    draw_figure(canvas, area, scene, tree, least_height(canvas, area))
+    arrange_and_draw(canvas, area, scene, tree, least_height(canvas, area))
 }
 
 /// Returns the height that the tree would still have if a longer caption or result took rows away from `area`. One row
 /// is always subtracted for the answer, even if the map has no answer.
 fn least_height(canvas: &Canvas, area: Rect) -> u16 {
-    area.height.saturating_sub(canvas.borrowed_rows + 1)
+    area.height.saturating_sub(canvas.rows_for_long_result + 1)
 }
 
-fn draw_figure(canvas: &mut Canvas, area: Rect, scene: &Scene, tree: &Tree, least_height: u16) -> Legend {
+fn arrange_and_draw(canvas: &mut Canvas, area: Rect, scene: &Scene, tree: &Tree, least_height: u16) -> Legend {
     let room = layout::Room { size: area.as_size(), least_height };
-    let figure = layout::arrange(tree, room, scene.theme);
-    for piece in &figure.pieces {
+    let drawing = layout::arrange(tree, room, scene.theme);
+    for piece in &drawing.pieces {
         let spans: Vec<Span> =
             piece.line.iter().map(|span| Span::styled(&*span.content, piece.line.style.patch(span.style))).collect();
         canvas.print(area, area.x + to_u16(piece.x), area.y + to_u16(piece.y), &spans);
     }
-    for (target_area, target) in &figure.click_targets {
+    for (target_area, target) in &drawing.click_targets {
         let on_screen = Rect { x: area.x + target_area.x, y: area.y + target_area.y, ..*target_area };
         canvas.add_click_target(on_screen, *target);
     }
-    figure.legend
+    drawing.legend
 }

@@ -44,7 +44,7 @@ pub(crate) fn title(scene: &Scene, id: QueryId) -> Vec<Part> {
     if let Some(query) = scene.state.queries.get(id) {
         let name = format!(" {} {}", format_kind(query.kind), text::escape_key(&names::target(scene, query), 32));
         title.push(Part {
-            priority: 1,
+            expendability: 1,
             spans: vec![query_status::glyph(scene, query), Span::styled(name, theme.strong)],
         });
         let summary = query_status::summary(scene, query);

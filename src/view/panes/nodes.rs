@@ -123,9 +123,9 @@ fn title(scene: &Scene, node_list: &NodeList) -> Vec<Part> {
             (LifecycleState::Stopped, 4, theme.bad),
             (LifecycleState::Waiting, 6, theme.active),
         ];
-        for (life, priority, style) in lives {
+        for (life, expendability, style) in lives {
             if demo.count(life) > 0 {
-                title.push(part(priority, format!("{} {}", demo.count(life), life.text()), style));
+                title.push(part(expendability, format!("{} {}", demo.count(life), life.text()), style));
             }
         }
     }
@@ -141,17 +141,17 @@ fn title(scene: &Scene, node_list: &NodeList) -> Vec<Part> {
         if are_holders_known(scene, target) {
             // A text such as "2 of 5 copies expired" implies how many are left, so the count of holders can then be
             // dropped sooner from a title that is too long.
-            let priority = if expired.is_some() { 3 } else { 1 };
-            title.push(part(priority, format_holders(scene, node_list, target), theme.mark));
+            let expendability = if expired.is_some() { 3 } else { 1 };
+            title.push(part(expendability, format_holders(scene, node_list, target), theme.mark));
             let outdated = demo.dissenting_holders(target.kind, &target.key, None).len();
             if outdated > 0 {
-                title.push(part(priority, format!("{outdated} outdated"), theme.bad));
+                title.push(part(expendability, format!("{outdated} outdated"), theme.bad));
             }
             let is_cut_off =
                 |index: &&NodeIndex| demo.are_partitioned(&demo.nodes[**index].peer, &scene.state.session.peer);
             let cut_off = node_list.holders.iter().filter(is_cut_off).count();
             if cut_off > 0 {
-                title.push(part(priority + 1, format!("{cut_off} of them cut off"), theme.active));
+                title.push(part(expendability + 1, format!("{cut_off} of them cut off"), theme.active));
             }
         }
         if let Some(expired) = expired {
@@ -162,17 +162,21 @@ fn title(scene: &Scene, node_list: &NodeList) -> Vec<Part> {
 }
 
 /// Returns the part of the title that says what distances are measured from.
-fn center_part(scene: &Scene, priority: u8, target: Option<&SortTarget>) -> Part {
+fn center_part(scene: &Scene, expendability: u8, target: Option<&SortTarget>) -> Part {
     match target {
         Some(SortTarget { peer: Some(peer), .. }) => {
-            part(priority, format!("around {}", names::short(scene, peer)), scene.theme.mark)
+            part(expendability, format!("around {}", names::short(scene, peer)), scene.theme.mark)
         }
-        Some(target) => {
-            part(priority, format!("around {}", names::quoted_key(scene, &target.key, MAX_KEY_WIDTH)), scene.theme.mark)
-        }
-        None => {
-            part(priority, format!("around {}", names::short(scene, &scene.state.session.peer)), scene.theme.accent)
-        }
+        Some(target) => part(
+            expendability,
+            format!("around {}", names::quoted_key(scene, &target.key, MAX_KEY_WIDTH)),
+            scene.theme.mark,
+        ),
+        None => part(
+            expendability,
+            format!("around {}", names::short(scene, &scene.state.session.peer)),
+            scene.theme.accent,
+        ),
     }
 }
 

@@ -55,8 +55,8 @@ const HASH_GROUP_WIDTH: usize = "0101 ".len();
 const MAX_CLAIMED_NAME_WIDTH: usize = 16;
 const BUCKET_WIDTH: usize = "pending".len();
 
-/// The priority of the count of connected peers in the title.
-const CONNECTED_PRIORITY: u8 = 3;
+/// How readily a narrow title drops the count of connected peers. See [`Part::expendability`].
+const CONNECTED_EXPENDABILITY: u8 = 3;
 const HIDDEN_FIRST: &[&str] =
     &["since", "chart", "TTL", "mDNS", "agent", "seen", "bucket", "found by", "ping", "address"];
 /// The order in which a narrow table drops its columns in a demo. `agent` and `found by` go earlier than usual, because
@@ -148,7 +148,7 @@ fn legend<'a>(scene: &Scene, width: u16, peers: impl Iterator<Item = &'a Peer>) 
     let mut legend = Legend::default();
     let connected = scene.state.peers.responsive_count();
     let silent = scene.state.peers.silent_count();
-    let kept_parts = title(scene).into_iter().filter(|part| part.priority <= CONNECTED_PRIORITY);
+    let kept_parts = title(scene).into_iter().filter(|part| part.expendability <= CONNECTED_EXPENDABILITY);
     if !frame::fits_title(width, kept_parts) {
         if connected > 0 {
             legend.push("●", scene.theme.good, format!("{connected} connected"));
@@ -189,8 +189,8 @@ fn title(scene: &Scene) -> Vec<Part> {
     }
     if announced > 0 {
         // If the title is too long, drop the mDNS count before the count of silent peers, which matters more.
-        let priority = if peers.silent_count() > 0 { CONNECTED_PRIORITY + 1 } else { 2 };
-        title.push(part(priority, format!("{announced} by mDNS"), theme.quiet));
+        let expendability = if peers.silent_count() > 0 { CONNECTED_EXPENDABILITY + 1 } else { 2 };
+        title.push(part(expendability, format!("{announced} by mDNS"), theme.quiet));
     }
     if state.firewall_diagnosis().is_some() {
         title.push(part(0, "firewall?", theme.bad));
@@ -201,7 +201,7 @@ fn title(scene: &Scene) -> Vec<Part> {
     if !counts.is_empty() {
         // The counts form one part, so that they move to the legend together.
         let spans = line::fit(counts, &Span::styled(" · ", theme.quiet), u16::MAX.into()).spans;
-        title.push(Part { priority: CONNECTED_PRIORITY, spans });
+        title.push(Part { expendability: CONNECTED_EXPENDABILITY, spans });
     }
     if listed_count(scene) < peers.len() {
         title.push(part(1, format!("first {MAX_FILTERED_PEERS} sorted"), theme.active));

@@ -107,7 +107,10 @@ fn list_title(scene: &Scene) -> Vec<Part> {
 
     let mut title = vec![part(0, name, theme.strong)];
     if let Some(filter) = frame::filter(scene, Pane::Requests) {
-        title.push(Part { priority: 1, spans: vec![Span::styled(format!("/{}", text::escape(filter)), theme.active)] });
+        title.push(Part {
+            expendability: 1,
+            spans: vec![Span::styled(format!("/{}", text::escape(filter)), theme.active)],
+        });
     }
     if older > 0 {
         title.push(part(2, format!("{older} older ones not listed"), theme.quiet));

@@ -274,14 +274,14 @@ mod tests {
                 let class = WindowClass::new(window);
                 let areas = match class {
                     WindowClass::Large => Areas::stacked(window, heights),
-                    WindowClass::WideAndLow => Areas::columns(window, heights, false),
+                    WindowClass::WideAndShort => Areas::columns(window, heights, false),
                     WindowClass::Small | WindowClass::TooSmall => Areas::tabs(window, 0),
                 };
                 let mut all = vec![areas.header, areas.tabs, areas.card, areas.console, areas.footer];
                 if class == WindowClass::Large {
                     let panes = PaneAreas::new(areas.body, 50, 14);
                     all.extend([panes.peers, panes.buckets, panes.queries]);
-                } else if class == WindowClass::WideAndLow {
+                } else if class == WindowClass::WideAndShort {
                     let panes = PaneAreas::columns(&areas);
                     all.extend([panes.peers, panes.buckets, panes.queries]);
                 } else {

@@ -52,7 +52,7 @@ pub(crate) struct Canvas<'a, 'b> {
     pub(crate) drawn: FrameInfo,
     /// The number of rows that the body has now, but would lose if the console had to show a long result. The map does
     /// not count on these rows when it chooses its layout.
-    pub(crate) borrowed_rows: u16,
+    pub(crate) rows_for_long_result: u16,
     /// Whether a picture had too few rows for its essential content. In the `CaptionColumn` arrangement, the user is
     /// then asked to make the window taller.
     pub(crate) lacks_rows: bool,
@@ -68,7 +68,7 @@ impl<'a, 'b> Canvas<'a, 'b> {
             frame,
             layout,
             drawn: FrameInfo::default(),
-            borrowed_rows: 0,
+            rows_for_long_result: 0,
             lacks_rows: false,
             has_own_address: false,
             glyphs: Vec::new(),

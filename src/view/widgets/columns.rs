@@ -32,7 +32,7 @@ pub(crate) struct Column {
     is_shown: bool,
     is_pinned: bool,
     /// The column with the highest number is hidden first.
-    priority: usize,
+    expendability: usize,
     alignment: Alignment,
 }
 
@@ -46,7 +46,7 @@ impl Column {
             max_width: width,
             is_shown: true,
             is_pinned: false,
-            priority: 0,
+            expendability: 0,
             alignment: Alignment::Left,
         }
     }
@@ -96,16 +96,16 @@ pub(crate) fn sorted_title<C: SortColumn>(sort: Sort<C>, column: C, title: &str)
 
 /// Returns the width of each column, or 0 for a column that is hidden.
 ///
-/// Columns first get their minimum widths in order of priority, and then share the remaining space in the same order.
+/// Columns first get their minimum widths in order of importance, and then share the remaining space in the same order.
 fn fit(columns: &[Column], total_width: u16) -> Vec<u16> {
-    let mut by_priority: Vec<usize> =
+    let mut by_importance: Vec<usize> =
         (0..columns.len()).filter(|&index| columns[index].is_shown && columns[index].max_width > 0).collect();
-    by_priority.sort_by_key(|&index| columns[index].priority);
+    by_importance.sort_by_key(|&index| columns[index].expendability);
 
     let mut widths = vec![0; columns.len()];
     // Every column is counted with a gap after it, but the last column needs none.
     let mut remaining = total_width.saturating_add(1);
-    for (rank, &index) in by_priority.iter().enumerate() {
+    for (rank, &index) in by_importance.iter().enumerate() {
         let min_width = if rank == 0 { columns[index].min_width.min(total_width) } else { columns[index].min_width };
         if min_width >= remaining {
             // Hide all remaining columns too, even if one would fit, because they are less important.
@@ -115,7 +115,7 @@ fn fit(columns: &[Column], total_width: u16) -> Vec<u16> {
         remaining -= min_width + u16::from(min_width > 0);
     }
 
-    for index in by_priority {
+    for index in by_importance {
         if columns[index].min_width > 0 && widths[index] > 0 {
             let extra = remaining.min(columns[index].max_width.saturating_sub(widths[index]));
             widths[index] += extra;
@@ -234,10 +234,10 @@ impl<'a, T> Columns<'a, T> {
     /// Sets the order in which columns are hidden when the table is too narrow, starting with the first of `names`.
     /// Columns that are not listed are hidden after these, from right to left.
     pub(crate) fn hide_first(mut self, names: &[&str]) -> Self {
-        for (name, priority) in names.iter().rev().zip(1..) {
+        for (name, expendability) in names.iter().rev().zip(1..) {
             let column = self.specs.iter_mut().find(|column| column.name == *name).expect("the table has this column");
             if !column.is_pinned {
-                column.priority = priority;
+                column.expendability = expendability;
             }
         }
         self

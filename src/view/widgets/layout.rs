@@ -16,7 +16,7 @@ const MIN_SIZE: Size = Size::new(20, 5);
 pub(crate) enum WindowClass {
     TooSmall,
     Small,
-    WideAndLow,
+    WideAndShort,
     Large,
 }
 
@@ -26,7 +26,7 @@ impl WindowClass {
         if is_at_least(MIN_SIZE_FOR_ALL_PANES) {
             Self::Large
         } else if is_at_least(MIN_SIZE_FOR_COLUMNS) {
-            Self::WideAndLow
+            Self::WideAndShort
         } else if is_at_least(MIN_SIZE) {
             Self::Small
         } else {

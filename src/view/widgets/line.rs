@@ -1,4 +1,4 @@
-//! Lines made of parts that are dropped by priority when space runs out.
+//! Lines made of parts, of which the least important are dropped when space runs out.
 
 use ratatui::{
     style::Style,
@@ -9,8 +9,8 @@ use super::text;
 
 #[derive(Clone)]
 pub(crate) struct Part {
-    /// The part with the highest number is dropped first.
-    pub(crate) priority: u8,
+    /// How readily the part is dropped. The part with the highest number goes first, so 0 is for the most important.
+    pub(crate) expendability: u8,
     pub(crate) spans: Vec<Span<'static>>,
 }
 
@@ -21,8 +21,8 @@ impl Part {
 }
 
 /// Returns a part with a single style.
-pub(crate) fn part(priority: u8, text: impl Into<String>, style: Style) -> Part {
-    Part { priority, spans: vec![Span::styled(text.into(), style)] }
+pub(crate) fn part(expendability: u8, text: impl Into<String>, style: Style) -> Part {
+    Part { expendability, spans: vec![Span::styled(text.into(), style)] }
 }
 
 /// Joins parts with `separator`, keeping their order, and drops the least important ones until the line fits into
@@ -30,7 +30,7 @@ pub(crate) fn part(priority: u8, text: impl Into<String>, style: Style) -> Part 
 pub(crate) fn fit(mut parts: Vec<Part>, separator: &Span<'static>, width: usize) -> Line<'static> {
     let mut used: usize = parts.iter().map(|part| part.width() + separator.width()).sum();
     while used > width + separator.width() && parts.len() > 1 {
-        let least_important = (0..parts.len()).max_by_key(|index| parts[*index].priority).unwrap_or(0);
+        let least_important = (0..parts.len()).max_by_key(|index| parts[*index].expendability).unwrap_or(0);
         used -= parts.remove(least_important).width() + separator.width();
     }
 

@@ -127,8 +127,8 @@ impl<'a> Diagram<'a> {
         let Scene { state, demo, ui, .. } = *scene;
         let guess = scene.guess(query);
         let is_crowded = rows.peers.len() + LINES_BESIDE_PEERS > size.height.into();
-        let is_low = titles == Titles::Hidden || size.height < MIN_HEIGHT_FOR_DIVIDER;
-        if is_low && is_crowded && guess.is_none() {
+        let is_short = titles == Titles::Hidden || size.height < MIN_HEIGHT_FOR_DIVIDER;
+        if is_short && is_crowded && guess.is_none() {
             rows.remove_divider();
         }
         let peers = std::mem::take(&mut rows.peers);

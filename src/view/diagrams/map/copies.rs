@@ -4,7 +4,7 @@ mod wording;
 
 use std::collections::BTreeMap;
 
-use super::{census::Census, mark::Mark};
+use super::{builder::TreeBuilder, mark::Mark};
 use crate::{
     ui::lists::node_list::SortTarget,
     view::{
@@ -40,7 +40,12 @@ pub(super) struct Copies<'a> {
 }
 
 impl<'a> Copies<'a> {
-    pub(super) fn new(scene: &'a Scene<'a>, target: &'a SortTarget, census: &Census, query: Option<&Query>) -> Self {
+    pub(super) fn new(
+        scene: &'a Scene<'a>,
+        target: &'a SortTarget,
+        builder: &TreeBuilder,
+        query: Option<&Query>,
+    ) -> Self {
         let Scene { state, demo, .. } = *scene;
         let is_storing = query.is_some_and(|query| query.kind.stores() && query.finished.is_none());
         let Holders { evidence, own, peers, .. } = if scene.hides.holders {
@@ -54,7 +59,7 @@ impl<'a> Copies<'a> {
 
         let providers = scene.providers(target.kind, &target.key);
         let mut copies = Self { scene, target, evidence, providers, holdings, closest: Vec::new(), is_storing };
-        copies.closest = if demo.exists() { copies.closest_demo_nodes() } else { copies.closest_peers(census, query) };
+        copies.closest = if demo.exists() { copies.closest_demo_nodes() } else { copies.closest_peers(builder, query) };
         copies
     }
 
@@ -76,12 +81,12 @@ impl<'a> Copies<'a> {
         closest.into_iter().map(|index| demo.nodes[index].peer).collect()
     }
 
-    fn closest_peers(&self, census: &Census, query: Option<&Query>) -> Vec<PeerId> {
+    fn closest_peers(&self, builder: &TreeBuilder, query: Option<&Query>) -> Vec<PeerId> {
         let state = self.scene.state;
         let progress = |peer: &PeerId| Some(query?.lookup()?.peer(peer)?.stage);
         let responders =
             query.into_iter().flat_map(Query::lookup_peers).filter(|peer| peer.stage == PeerStage::Responded);
-        let mut peers: Vec<PeerId> = census.closest_servers().chain(responders.map(|peer| peer.id)).collect();
+        let mut peers: Vec<PeerId> = builder.closest_servers().chain(responders.map(|peer| peer.id)).collect();
         peers.extend(self.holdings.keys().filter(|peer| **peer != state.session.peer));
         peers.retain(|peer| progress(peer) != Some(PeerStage::Failed));
         peers.retain(|id| {

@@ -3,9 +3,10 @@
 use ratatui::layout::Rect;
 
 use super::{
-    census::{Census, Source},
+    arrange_and_draw,
+    builder::{Source, TreeBuilder},
     copies::Copies,
-    draw_answer_and_tree, draw_figure, draw_tree,
+    draw_answer_and_tree, draw_tree,
     mark::Mark,
     tree::{Bracket, Center, Tree},
 };
@@ -82,18 +83,18 @@ impl<'a> KeyMap<'a> {
     /// Draws the tree without the answer, the heading or the bracket, and returns the legend.
     pub(crate) fn draw_compact(&self, canvas: &mut Canvas, area: Rect) -> Legend {
         let (tree, _) = self.build();
-        draw_figure(canvas, area, self.scene, &Tree { is_compact: true, bracket: None, ..tree }, area.height)
+        arrange_and_draw(canvas, area, self.scene, &Tree { is_compact: true, bracket: None, ..tree }, area.height)
     }
 
     /// Returns the tree, and the sentence above it if it needs one.
     fn build(&self) -> (Tree, Option<Answer>) {
         let scene = self.scene;
         let source = Source::widest(scene);
-        let mut census =
-            Census::new(scene, source, Center::Key(self.format_key()), self.target.position, source.pane());
-        let copies = Copies::new(scene, &self.target, &census, self.query);
+        let mut builder =
+            TreeBuilder::new(scene, source, Center::Key(self.format_key()), self.target.position, source.pane());
+        let copies = Copies::new(scene, &self.target, &builder, self.query);
         let route = self.route();
-        let closer_faults = self.mark_nodes(&mut census, &copies, &route);
+        let closer_faults = self.mark_nodes(&mut builder, &copies, &route);
 
         let mut tree = Tree {
             own_copy: copies.own_mark(),
@@ -101,7 +102,7 @@ impl<'a> KeyMap<'a> {
             is_below_lookup: self.role == Role::BelowLookup,
             hides_route: self.role != Role::Standalone,
             table_size: scene.state.buckets.entry_count(),
-            ..census.finish(copies.closest())
+            ..builder.finish(copies.closest())
         };
         if tree.hides_counts {
             return (tree, None);
@@ -141,29 +142,29 @@ impl<'a> KeyMap<'a> {
     /// Marks the nodes that matter. A node keeps its first mark, so the most important kinds come first.
     ///
     /// Returns the fault of each demo node that is close enough to be among the k closest, but is excluded as faulty.
-    fn mark_nodes(&self, census: &mut Census, copies: &Copies, route: &[PeerId]) -> Vec<Mark> {
+    fn mark_nodes(&self, builder: &mut TreeBuilder, copies: &Copies, route: &[PeerId]) -> Vec<Mark> {
         let state = self.scene.state;
         let requests = self.shown_query().map_or_else(Vec::new, |query| request_marks(self.scene, query));
         let mut closer_faults = Vec::new();
 
-        census.mark(state.session.peer, Mark::ThisNode);
+        builder.mark(state.session.peer, Mark::ThisNode);
         if !self.is_guessed() {
             for peer in copies.marked_providers().take(MAX_MARKS_PER_KIND) {
-                census.mark(peer, census.fault(&peer).unwrap_or(Mark::Provider));
+                builder.mark(peer, builder.fault(&peer).unwrap_or(Mark::Provider));
             }
-            mark_copies(census, copies, &requests);
-            closer_faults = self.mark_closer_faults(census, copies.closest().last());
+            mark_copies(builder, copies, &requests);
+            closer_faults = self.mark_closer_faults(builder, copies.closest().last());
         }
         for (peer, mark) in requests {
-            census.mark(peer, census.fault(&peer).unwrap_or(mark));
+            builder.mark(peer, builder.fault(&peer).unwrap_or(mark));
         }
         if self.role == Role::Preview {
             for entry in state.buckets.iter().flat_map(|bucket| &bucket.entries) {
-                census.mark(entry.peer, Mark::InTable);
+                builder.mark(entry.peer, Mark::InTable);
             }
         }
         for peer in route {
-            census.mark(*peer, Mark::Plain);
+            builder.mark(*peer, Mark::Plain);
         }
         closer_faults
     }
@@ -190,14 +191,14 @@ impl<'a> KeyMap<'a> {
     }
 
     /// Marks the faulty demo nodes that are closer to the key than `boundary`, and returns their faults.
-    fn mark_closer_faults(&self, census: &mut Census, boundary: Option<&PeerId>) -> Vec<Mark> {
+    fn mark_closer_faults(&self, builder: &mut TreeBuilder, boundary: Option<&PeerId>) -> Vec<Mark> {
         let demo = self.scene.demo;
         let nodes = demo.by_distance(self.target.position, DistanceOrder::ClosestFirst, None);
         let closer = nodes.map(|index| &demo.nodes[index]).take_while(|node| Some(&node.peer) != boundary);
         let mut faults = Vec::new();
         for node in closer.take(MAX_MARKS_PER_KIND) {
             if let Some(fault) = Mark::for_demo_fault(node, None) {
-                census.mark(node.peer, fault);
+                builder.mark(node.peer, fault);
                 faults.push(fault);
             }
         }
@@ -220,9 +221,9 @@ fn add_bracket(tree: &mut Tree, bracket: Bracket, k: usize) {
 
 /// Marks the holders and the k closest nodes. Until the closest nodes are expected to have a copy, their marks show the
 /// state of the lookup's requests to them.
-fn mark_copies(census: &mut Census, copies: &Copies, requests: &[(PeerId, Mark)]) {
+fn mark_copies(builder: &mut TreeBuilder, copies: &Copies, requests: &[(PeerId, Mark)]) {
     for (peer, mark) in copies.holder_marks().take(MAX_MARKS_PER_KIND) {
-        census.mark(peer, mark);
+        builder.mark(peer, mark);
     }
     for peer in copies.closest() {
         let request = requests.iter().find(|(other, _)| other == peer).map(|(_, mark)| *mark);
@@ -231,7 +232,7 @@ fn mark_copies(census: &mut Census, copies: &Copies, requests: &[(PeerId, Mark)]
             | (_, Some(mark @ (Mark::Next | Mark::Waiting | Mark::Unresponsive | Mark::TooSlow))) => mark,
             (vacancy, _) => vacancy,
         };
-        census.mark(*peer, census.fault(peer).unwrap_or(mark));
+        builder.mark(*peer, builder.fault(peer).unwrap_or(mark));
     }
 }
 

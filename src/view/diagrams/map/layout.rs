@@ -1,13 +1,13 @@
 //! Arranges a tree in an area. The result depends only on the tree, the room and the theme.
 //!
 //! `columns` groups the nodes into columns, `grid` positions the columns, and `forks`, `leaf`, `pile` and `labels` each
-//! draw one part into a [`Figure`].
+//! draw one part into a [`Drawing`].
 //!
 //! A *column* is a leaf, a pile, a run of empty levels or the center, and is several terminal *cells* wide. Its *stem*
 //! is the vertical line that leads down to it. Leaves and piles stand on the *ground*, with their labels below it.
 
 mod columns;
-mod figure;
+mod drawing;
 mod forks;
 mod grid;
 mod labels;
@@ -23,7 +23,7 @@ use super::{
 };
 use crate::view::{Theme, widgets::frame::Legend};
 use columns::Shape;
-use figure::Figure;
+use drawing::Drawing;
 use grid::Grid;
 use scale::Scale;
 
@@ -39,10 +39,10 @@ pub(super) struct Room {
 }
 
 /// Lays out a tree as positioned pieces of text. The result is empty if the room is smaller than [`MIN_SIZE`].
-pub(super) fn arrange(tree: &Tree, room: Room, theme: &Theme) -> Figure {
-    let mut figure = Figure::default();
+pub(super) fn arrange(tree: &Tree, room: Room, theme: &Theme) -> Drawing {
+    let mut drawing = Drawing::default();
     if room.size.width < MIN_SIZE.width || room.size.height < MIN_SIZE.height {
-        return figure;
+        return drawing;
     }
 
     let grid = Grid::new(tree, room, theme);
@@ -51,25 +51,25 @@ pub(super) fn arrange(tree: &Tree, room: Room, theme: &Theme) -> Figure {
     for (index, column) in grid.columns.iter().enumerate() {
         tops.push(match column.shape {
             Shape::Pile => {
-                pile::draw(&mut figure, &grid, index, labels::rows_below_ground(&grid, index, bracket.as_ref()))
+                pile::draw(&mut drawing, &grid, index, labels::rows_below_ground(&grid, index, bracket.as_ref()))
             }
-            Shape::Leaf | Shape::Empty | Shape::Center => leaf::draw(&mut figure, &grid, index),
+            Shape::Leaf | Shape::Empty | Shape::Center => leaf::draw(&mut drawing, &grid, index),
         });
     }
-    forks::draw(&mut figure, &grid, &tops);
-    labels::draw(&mut figure, &grid, bracket);
-    figure.legend = legend(&figure, &grid);
-    figure
+    forks::draw(&mut drawing, &grid, &tops);
+    labels::draw(&mut drawing, &grid, bracket);
+    drawing.legend = legend(&drawing, &grid);
+    drawing
 }
 
-fn legend(figure: &Figure, grid: &Grid) -> Legend {
+fn legend(drawing: &Drawing, grid: &Grid) -> Legend {
     let theme = grid.theme;
     let mass = match grid.scale {
         Scale::Glyphs { .. } => None,
         Scale::Braille { .. } => Some(("⣿", theme.quiet, "one dot per node")),
         Scale::Bars { .. } => Some((scale::bar_glyph(theme), theme.frame, "nodes")),
     };
-    let mut marks: Vec<Mark> = figure.marks.iter().copied().collect();
+    let mut marks: Vec<Mark> = drawing.marks.iter().copied().collect();
     // If piles are drawn as Braille dots or bars, their legend entry also covers the glyph of a single plain node.
     let plain = marks.pop_if(|mark| *mark == Mark::Plain && mass.is_some());
     let mut legend = mark::legend(&marks, theme);

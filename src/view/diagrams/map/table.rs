@@ -3,8 +3,9 @@
 use ratatui::layout::Rect;
 
 use super::{
-    census::{Census, Source},
-    draw_answer_and_tree, draw_figure, draw_tree,
+    arrange_and_draw,
+    builder::{Source, TreeBuilder},
+    draw_answer_and_tree, draw_tree,
     mark::Mark,
     tree::{Center, Tree},
 };
@@ -49,7 +50,7 @@ pub(crate) fn draw_empty_table(canvas: &mut Canvas, area: Rect, scene: &Scene) -
     tree.level_mut(scene.state.bucket_count() - 1);
     "peers will appear here".clone_into(&mut tree.scope);
     let (_, area) = split_top(area, (area.height >= MIN_HEIGHT_FOR_MARGIN).into());
-    draw_figure(canvas, area, scene, &tree, area.height)
+    arrange_and_draw(canvas, area, scene, &tree, area.height)
 }
 
 /// Draws the map of all nodes that are known to exist, and marks those in this node's routing table. A sentence above
@@ -70,25 +71,25 @@ pub(crate) fn draw_remote_table(
 ) -> Legend {
     let source = if scene.demo.exists() { Source::Demo } else { Source::None };
     let center = Center::Peer(names::id(scene, owner));
-    let census = Census::new(scene, source, center, Position::from_peer(owner), Pane::Peers);
-    draw_tree(canvas, area, scene, &add_entries(scene, census, buckets, Mark::InRemoteTable))
+    let builder = TreeBuilder::new(scene, source, center, Position::from_peer(owner), Pane::Peers);
+    draw_tree(canvas, area, scene, &add_entries(scene, builder, buckets, Mark::InRemoteTable))
 }
 
 fn own_tree(scene: &Scene, source: Source, pane: Pane) -> Tree {
-    let census = Census::new(scene, source, Center::ThisNode, scene.state.position, pane);
-    add_entries(scene, census, &scene.state.buckets, Mark::InTable)
+    let builder = TreeBuilder::new(scene, source, Center::ThisNode, scene.state.position, pane);
+    add_entries(scene, builder, &scene.state.buckets, Mark::InTable)
 }
 
 /// Marks the entries of a table. Those that are neither connected nor faulty get the `idle` mark.
-fn add_entries(scene: &Scene, mut census: Census, buckets: &Buckets, idle: Mark) -> Tree {
+fn add_entries(scene: &Scene, mut builder: TreeBuilder, buckets: &Buckets, idle: Mark) -> Tree {
     let state = scene.state;
     for entry in buckets.iter().flat_map(|bucket| &bucket.entries) {
         let peer = state.peers.get(&entry.peer);
         let is_connected = peer.is_some_and(|peer| peer.status == PeerStatus::Connected);
-        let fault = census.fault(&entry.peer).or_else(|| peer.and_then(Mark::for_peer_fault));
-        census.mark(entry.peer, fault.unwrap_or(if is_connected { Mark::Connected } else { idle }));
+        let fault = builder.fault(&entry.peer).or_else(|| peer.and_then(Mark::for_peer_fault));
+        builder.mark(entry.peer, fault.unwrap_or(if is_connected { Mark::Connected } else { idle }));
     }
-    census.finish(&[])
+    builder.finish(&[])
 }
 
 fn answer(scene: &Scene, tree: &Tree) -> Answer {

@@ -67,7 +67,7 @@ fn title(scene: &Scene, peer: &Peer) -> Vec<Part> {
     let theme = scene.theme;
     let mut title = vec![
         part(0, format!("Peer {}", names::short(scene, &peer.id)), theme.strong_accent),
-        Part { priority: 1, spans: StatusLabel::for_peer(scene, &peer.id).to_line().spans },
+        Part { expendability: 1, spans: StatusLabel::for_peer(scene, &peer.id).to_line().spans },
     ];
     if !peer.is_foreign_server
         && let Some(is_server) = peer.is_server

@@ -53,7 +53,7 @@ fn check_captions(args: &[&str], columns: u16, rows: u16) {
 }
 
 #[test]
-fn low_window_says_how_many_rows_the_tour_needs() {
+fn short_window_says_how_many_rows_the_tour_needs() {
     let session = Terminal::start_with_size(pty_size(12, 100), KADSCOPE_BIN, &["demo"], &[]);
     session.wait_for("The picture needs 20 rows, and this window has 12.");
     session.terminate();

@@ -19,9 +19,9 @@ fn ranks_show_a_gap_where_there_is_no_divider() {
     let mut simulation = Simulation::paused(Kind::Closest, "foo");
     simulation.step();
     simulation.step();
-    let low = queries_pane(&simulation.world, 100, 24);
-    assert_shows(line_with(&low, "hop 1"), "rank");
-    assert_shows(line_with(&low, "hop 1"), "via");
+    let short = queries_pane(&simulation.world, 100, 24);
+    assert_shows(line_with(&short, "hop 1"), "rank");
+    assert_shows(line_with(&short, "hop 1"), "via");
 
     let tall = queries_pane(&simulation.world, 120, 36);
     assert_shows(&tall, "20 closest");

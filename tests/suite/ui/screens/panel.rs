@@ -1,4 +1,4 @@
-//! A wide, low window, such as the terminal panel of an editor.
+//! A wide, short window, such as the terminal panel of an editor.
 
 use crossterm::event::KeyCode;
 use kadscope_engine::event::{Caption, CommandId, CommandReply, verdict::OutcomeCode};

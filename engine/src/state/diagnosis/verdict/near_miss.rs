@@ -63,7 +63,7 @@ pub(super) fn suggest_hash(query: &Query, state: &State) -> Option<String> {
     }
 
     let mut responders = query.lookup_peers().filter(|peer| peer.stage == PeerStage::Responded);
-    let has_hashing_peer = responders.any(|peer| state.peers.program_traits(&peer.id).provides_by_hash());
+    let has_hashing_peer = responders.any(|peer| state.peers.quirks(&peer.id).provides_by_hash());
     has_hashing_peer.then(|| {
         let command = counterpart(query, RecordKind::Provider);
         format!("Kubo and js-libp2p announce keys by hash; try `{command} hash:{}`", format_key(&query.key, None))

@@ -112,7 +112,7 @@ fn explain_failed_announcement(responder_count: usize, failures: &FailureSummary
 /// empty if there are none.
 fn ignored_announcement_suffix(query: &Query, state: &State) -> String {
     let count_ignoring = |ignores_key: fn(AgentQuirks, &[u8]) -> bool| {
-        query.stored_at.iter().filter(|peer| ignores_key(state.peers.program_traits(peer), query.key.bytes())).count()
+        query.stored_at.iter().filter(|peer| ignores_key(state.peers.quirks(peer), query.key.bytes())).count()
     };
     let js_count = count_ignoring(AgentQuirks::rejects_non_cid_key);
     let go_count = count_ignoring(AgentQuirks::rejects_long_key);

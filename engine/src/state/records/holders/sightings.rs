@@ -317,12 +317,12 @@ impl State {
 
     /// Returns whether a peer's implementation is known to discard the announcement of a query.
     pub fn ignores_announcement(&self, query: &Query, peer: &PeerId) -> bool {
-        let quirks = self.peers.program_traits(peer);
+        let quirks = self.peers.quirks(peer);
         !quirks.stores_providers_for(query.key.bytes()) || query.outcome.is_unused && quirks.provides_by_hash()
     }
 
     fn can_expire(&self, holder: &PeerId, publisher: Option<PeerId>) -> bool {
-        publisher != Some(*holder) && !self.peers.program_traits(holder).ignores_ttl
+        publisher != Some(*holder) && !self.peers.quirks(holder).ignores_ttl
     }
 
     /// Notes the providers that a query has found or announced. Those that peers no longer name are forgotten, except

@@ -6,17 +6,17 @@ use ratatui::{style::Style, text::Span};
 
 use super::{
     columns::{Fork, Prefix, Shape, cut_depth},
-    figure::Figure,
+    drawing::Drawing,
     grid::Grid,
 };
 use crate::view::widgets::{bits, text};
 
 /// Draws every fork. `tops` has the first row of each column, where its stem ends.
-pub(super) fn draw(figure: &mut Figure, grid: &Grid, tops: &[usize]) {
+pub(super) fn draw(drawing: &mut Drawing, grid: &Grid, tops: &[usize]) {
     for fork in &grid.forks {
         let y = grid.fork_y(fork.depth);
         let x = fork_x(grid, fork);
-        figure.put(x, y, Span::styled("┴", line_style(grid, &fork.columns)));
+        drawing.put(x, y, Span::styled("┴", line_style(grid, &fork.columns)));
 
         for (side, corner) in [(fork.columns.start..fork.split, "╭"), (fork.split..fork.columns.end, "╮")] {
             let style = line_style(grid, &side);
@@ -25,14 +25,14 @@ pub(super) fn draw(figure: &mut Figure, grid: &Grid, tops: &[usize]) {
                 None => (grid.stem_x(side.start), tops[side.start]),
             };
             let cells = x.min(end_x) + 1..x.max(end_x);
-            draw_edge(figure, grid, fork, &side, cells, y);
-            figure.put(end_x, y, Span::styled(corner, style));
+            draw_edge(drawing, grid, fork, &side, cells, y);
+            drawing.put(end_x, y, Span::styled(corner, style));
 
             // The key and empty levels are places in the keyspace rather than nodes, so their stems are dashed.
             let is_key = grid.columns[side.start].shape == Shape::Center && grid.tree.is_around_key();
             let is_place = is_key || side.len() == 1 && grid.columns[side.start].shape == Shape::Empty;
             for stem_y in y + 1..end_y {
-                figure.put(end_x, stem_y, Span::styled(if is_place { "╎" } else { "│" }, style));
+                drawing.put(end_x, stem_y, Span::styled(if is_place { "╎" } else { "│" }, style));
             }
         }
     }
@@ -56,7 +56,7 @@ fn line_style(grid: &Grid, columns: &Range<usize>) -> Style {
 }
 
 /// Draws the horizontal line from a fork to one of its sides.
-fn draw_edge(figure: &mut Figure, grid: &Grid, fork: &Fork, side: &Range<usize>, cells: Range<usize>, y: usize) {
+fn draw_edge(drawing: &mut Drawing, grid: &Grid, fork: &Fork, side: &Range<usize>, cells: Range<usize>, y: usize) {
     let label = edge_label(grid, fork, side);
     // Dots between the bits show that the line passes several levels.
     let mut glyphs = label.chars().map(String::from).collect::<Vec<_>>();
@@ -81,7 +81,7 @@ fn draw_edge(figure: &mut Figure, grid: &Grid, fork: &Fork, side: &Range<usize>,
         is_bold &= is_trunk;
         Span::styled(glyph.to_string(), style)
     };
-    figure.put(cells.start, y, text.chars().map(to_span).collect::<Vec<_>>());
+    drawing.put(cells.start, y, text.chars().map(to_span).collect::<Vec<_>>());
 }
 
 /// Returns the label of the line from a fork to one of its sides: the bits that all nodes on that side share after the

@@ -42,7 +42,7 @@ const SLIM_GLYPHS_PER_ROW: usize = 5;
 const MIN_BRAILLE_WIDTH: usize = 3;
 /// If any pile has more nodes than this, the labels get only one in `SPARE_ROWS_PER_LABEL` of the spare rows, which
 /// leaves the rest for the piles.
-const MAX_LOW_PILE: usize = 24;
+const MAX_SHORT_PILE: usize = 24;
 const SPARE_ROWS_PER_LABEL: usize = 4;
 /// The minimum number of hash bits to show below a leaf. Fewer would not look like the start of a hash.
 const MIN_SHOWN_BITS: usize = 4;
@@ -101,7 +101,7 @@ impl RowBudget {
         let has_route = spare > 0 && tree.route.is_some() && !tree.hides_route;
         spare -= usize::from(has_route);
 
-        let has_tall_pile = columns.iter().any(|column| column.count > MAX_LOW_PILE);
+        let has_tall_pile = columns.iter().any(|column| column.count > MAX_SHORT_PILE);
         let further_labels = if has_tall_pile { spare.div_ceil(SPARE_ROWS_PER_LABEL) } else { spare };
         let body = rows_above_names(tree, height) + 1 - usize::from(has_heading) - usize::from(has_route);
         Self { has_heading, has_route, body, max_label_rows: 1 + further_labels }

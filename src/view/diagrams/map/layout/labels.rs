@@ -7,7 +7,7 @@ use ratatui::{
     text::{Line, Span},
 };
 
-use super::{columns::Shape, figure::Figure, grid::Grid};
+use super::{columns::Shape, drawing::Drawing, grid::Grid};
 use crate::view::{
     diagrams::map::tree::Center,
     widgets::{bits, line, text},
@@ -69,29 +69,29 @@ pub(super) fn rows_below_ground(grid: &Grid, index: usize, bracket: Option<&Plan
     grid.label_rows + usize::from(grid.tree.is_around_key() && !grid.tree.is_compact && bracket.is_none_or(is_beside))
 }
 
-pub(super) fn draw(figure: &mut Figure, grid: &Grid, bracket: Option<PlannedBracket>) {
+pub(super) fn draw(drawing: &mut Drawing, grid: &Grid, bracket: Option<PlannedBracket>) {
     if grid.top > 0 {
-        draw_heading(figure, grid);
+        draw_heading(drawing, grid);
     }
     if !grid.tree.is_below_lookup {
-        draw_trunk_label(figure, grid);
+        draw_trunk_label(drawing, grid);
     }
 
-    let first_free_row = |figure: &Figure, cells: Range<usize>| {
+    let first_free_row = |drawing: &Drawing, cells: Range<usize>| {
         let last = grid.ground + grid.label_rows;
-        (grid.ground + 1..=last).rev().take_while(|y| figure.is_free(&cells, *y)).last().unwrap_or(last)
+        (grid.ground + 1..=last).rev().take_while(|y| drawing.is_free(&cells, *y)).last().unwrap_or(last)
     };
     if let Some(bracket) = bracket {
-        figure.put(bracket.x, first_free_row(figure, bracket.cells()), bracket.line);
+        drawing.put(bracket.x, first_free_row(drawing, bracket.cells()), bracket.line);
     } else if !grid.tree.is_around_key() {
-        draw_buckets(figure, grid, first_free_row(figure, 0..grid.width));
+        draw_buckets(drawing, grid, first_free_row(drawing, 0..grid.width));
     }
     if grid.has_route {
-        figure.put(0, grid.ground + grid.label_rows + 1, format_route(grid));
+        drawing.put(0, grid.ground + grid.label_rows + 1, format_route(grid));
     }
 }
 
-fn draw_heading(figure: &mut Figure, grid: &Grid) {
+fn draw_heading(drawing: &mut Drawing, grid: &Grid) {
     let Grid { tree, theme, width, .. } = *grid;
     let scope = &tree.scope;
     let sorted = format!("{scope}, by hash");
@@ -99,12 +99,12 @@ fn draw_heading(figure: &mut Figure, grid: &Grid) {
     let wordings = [(&sorted, rule), (scope, rule), (&sorted, "closer →"), (scope, "closer →")];
     let fits = |(left, right): &(&String, &str)| text::width(left) + text::width(right) + 3 <= width;
     let (left, right) = wordings.into_iter().find(fits).unwrap_or((scope, ""));
-    figure.put(0, 0, Span::styled(text::truncate(left, width).into_owned(), theme.quiet));
-    figure.put(width - text::width(right), 0, Span::styled(right, theme.quiet));
+    drawing.put(0, 0, Span::styled(text::truncate(left, width).into_owned(), theme.quiet));
+    drawing.put(width - text::width(right), 0, Span::styled(right, theme.quiet));
 }
 
 /// Writes the hash of the center beside the first fork, if there is room.
-fn draw_trunk_label(figure: &mut Figure, grid: &Grid) {
+fn draw_trunk_label(drawing: &mut Drawing, grid: &Grid) {
     let Grid { tree, theme, .. } = *grid;
     let depth = u16::try_from(tree.levels.len()).unwrap_or(u16::MAX).next_multiple_of(4);
     let count = depth.clamp(MIN_TRUNK_BITS, 2 * MIN_TRUNK_BITS);
@@ -116,14 +116,14 @@ fn draw_trunk_label(figure: &mut Figure, grid: &Grid) {
         Center::ThisNode => ["◂ your hash: ".to_owned(), "◂ you: ".to_owned()],
     };
 
-    let x = figure.end_of_row(grid.top) + 1;
+    let x = drawing.end_of_row(grid.top) + 1;
     if let Some(label) = wordings.into_iter().find(|label| x + text::width(label) + text::width(&hash) <= grid.width) {
-        figure.put(x, grid.top, vec![Span::styled(label, grid.trunk_style()), Span::styled(hash, theme.strong)]);
+        drawing.put(x, grid.top, vec![Span::styled(label, grid.trunk_style()), Span::styled(hash, theme.strong)]);
     }
 }
 
 /// Labels the buckets in row `y`. Adjacent columns that belong to the same bucket share a label.
-fn draw_buckets(figure: &mut Figure, grid: &Grid, y: usize) {
+fn draw_buckets(drawing: &mut Drawing, grid: &Grid, y: usize) {
     let Grid { tree, theme, .. } = *grid;
     let mut first = 0;
     for run in grid.columns.chunk_by(|column, next| column.cpls.end() == next.cpls.start()) {
@@ -154,8 +154,8 @@ fn draw_buckets(figure: &mut Figure, grid: &Grid, y: usize) {
         };
         let is_selected = tree.selected_level.is_some_and(|cpl| cpls.contains(&cpl));
         let x = cells.start + (cells.len() - text::width(&label)) / 2;
-        figure.put(x, y, Span::styled(label, if is_selected { theme.selected } else { theme.accent }));
-        figure.on_click_behind(cells, top..y + 1, tree.levels[usize::from(*cpls.start())].on_branch_click);
+        drawing.put(x, y, Span::styled(label, if is_selected { theme.selected } else { theme.accent }));
+        drawing.on_click_behind(cells, top..y + 1, tree.levels[usize::from(*cpls.start())].on_branch_click);
     }
 }
 

@@ -7,7 +7,7 @@ use ratatui::{
 
 use super::{
     columns::Shape,
-    figure::Figure,
+    drawing::Drawing,
     grid::{Grid, LeafRow},
 };
 use crate::view::{
@@ -20,24 +20,24 @@ use crate::view::{
 use kadscope_engine::dht::Position;
 
 /// Draws a column, and returns the row at which its stem ends.
-pub(super) fn draw(figure: &mut Figure, grid: &Grid, index: usize) -> usize {
+pub(super) fn draw(drawing: &mut Drawing, grid: &Grid, index: usize) -> usize {
     if let Some(node) = grid.node_of(index) {
-        draw_node(figure, grid, index, node);
+        draw_node(drawing, grid, index, node);
         return grid.ground - 1;
     }
     if grid.columns[index].shape == Shape::Center {
-        draw_center(figure, grid, index);
+        draw_center(drawing, grid, index);
     } else if !grid.tree.hides_nodes {
-        figure.put_centered(grid, index, grid.ground, Span::styled("empty", grid.theme.quiet));
+        drawing.put_centered(grid, index, grid.ground, Span::styled("empty", grid.theme.quiet));
     }
     grid.ground
 }
 
-fn draw_node(figure: &mut Figure, grid: &Grid, index: usize, node: &Node) {
+fn draw_node(drawing: &mut Drawing, grid: &Grid, index: usize, node: &Node) {
     let Grid { tree, theme, .. } = *grid;
     let mark = tree.drawn_mark(node);
-    figure.marks.insert(mark);
-    figure.put(grid.stem_x(index), grid.ground - 1, mark.to_span(theme));
+    drawing.marks.insert(mark);
+    drawing.put(grid.stem_x(index), grid.ground - 1, mark.to_span(theme));
     if tree.hides_names && node.mark == Mark::Plain {
         return;
     }
@@ -68,16 +68,16 @@ fn draw_node(figure: &mut Figure, grid: &Grid, index: usize, node: &Node) {
                 })
             }
         };
-        figure.put_centered(grid, index, y, line);
+        drawing.put_centered(grid, index, y, line);
     }
-    figure.on_click(grid.spans[index].clone(), grid.ground - 1..grid.ground + grid.leaf_rows.len(), node.on_click);
+    drawing.on_click(grid.spans[index].clone(), grid.ground - 1..grid.ground + grid.leaf_rows.len(), node.on_click);
 }
 
 pub(super) fn name_style(grid: &Grid, node: &Node) -> Style {
     if node.is_selected { grid.theme.selected } else { node.mark.style(grid.theme) }
 }
 
-fn draw_center(figure: &mut Figure, grid: &Grid, index: usize) {
+fn draw_center(drawing: &mut Drawing, grid: &Grid, index: usize) {
     let Grid { tree, theme, .. } = *grid;
     let width = grid.spans[index].len();
     let badge = match &tree.center {
@@ -86,7 +86,7 @@ fn draw_center(figure: &mut Figure, grid: &Grid, index: usize) {
         Center::Peer(name) => format!("◆ {name}"),
     };
     let badge = if text::width(&badge) + 2 <= width { format!(" {badge} ") } else { badge };
-    figure.put_centered(grid, index, grid.ground, Span::styled(badge, grid.trunk_style().patch(theme.badge)));
+    drawing.put_centered(grid, index, grid.ground, Span::styled(badge, grid.trunk_style().patch(theme.badge)));
 
     for (y, row) in (grid.ground..).zip(&grid.leaf_rows).skip(1) {
         let line = match (row, &tree.center) {
@@ -103,7 +103,7 @@ fn draw_center(figure: &mut Figure, grid: &Grid, index: usize) {
             }
             _ => continue,
         };
-        figure.put_centered(grid, index, y, line);
+        drawing.put_centered(grid, index, y, line);
     }
 }
 

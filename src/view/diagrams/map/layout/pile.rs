@@ -11,7 +11,7 @@ use std::{collections::BTreeMap, iter};
 use ratatui::text::{Line, Span};
 
 use super::{
-    figure::Figure,
+    drawing::Drawing,
     grid::{Grid, MAX_NAMED_PROVIDERS},
     leaf::name_style,
     scale::{self, STEPS_PER_CELL, Scale, format_compact},
@@ -54,7 +54,7 @@ struct Pile<'a> {
 }
 
 /// Draws a pile with at most `rows_below_ground` rows below the ground, and returns the row at which its stem ends.
-pub(super) fn draw(figure: &mut Figure, grid: &Grid, index: usize, rows_below_ground: usize) -> usize {
+pub(super) fn draw(drawing: &mut Drawing, grid: &Grid, index: usize, rows_below_ground: usize) -> usize {
     let column = &grid.columns[index];
     let tree = grid.tree;
     let mut pile = Pile {
@@ -70,32 +70,32 @@ pub(super) fn draw(figure: &mut Figure, grid: &Grid, index: usize, rows_below_gr
     let level = &tree.levels[usize::from(*column.cpls.end())];
     let nearest = column.nearest_listed().and_then(|distance| tree.nodes[distance].on_click);
     if level.on_branch_click.is_none() && !tree.hides_names {
-        figure.on_click(
+        drawing.on_click(
             grid.spans[index].clone(),
             grid.fork_y_of(index) + 1..grid.ground,
             nearest.or(level.on_pile_click),
         );
     }
 
-    let is_above_you = pile.draw_names(figure);
+    let is_above_you = pile.draw_names(drawing);
     let height = if tree.hides_nodes {
-        figure.put_centered(grid, index, grid.ground - 1, Span::raw("?"));
+        drawing.put_centered(grid, index, grid.ground - 1, Span::raw("?"));
         1
     } else if let Some((per_row, stride)) = pile.glyph_layout(is_above_you) {
-        pile.draw_glyphs(figure, per_row, stride, is_above_you)
+        pile.draw_glyphs(drawing, per_row, stride, is_above_you)
     } else {
         // Leave out unnamed holders next to "you", because their marks would look like this node's copy. The sentence
         // above the tree still counts them.
         pile.nodes.retain(|(_, node)| !(is_above_you && node.mark.is_copy()));
-        let without_room = pile.draw_notes(figure, is_above_you);
-        let covered_rows = pile.draw_tallies_over_mass(figure, &without_room);
-        pile.draw_mass(figure, covered_rows).max(covered_rows)
+        let without_room = pile.draw_notes(drawing, is_above_you);
+        let covered_rows = pile.draw_tallies_over_mass(drawing, &without_room);
+        pile.draw_mass(drawing, covered_rows).max(covered_rows)
     };
 
     if tree.hides_counts {
         return grid.ground - height;
     }
-    figure.put_centered(grid, index, grid.ground - height - 1, Span::raw(format_count(grid, index)));
+    drawing.put_centered(grid, index, grid.ground - height - 1, Span::raw(format_count(grid, index)));
     grid.ground - height - 1
 }
 
@@ -146,7 +146,7 @@ impl Pile<'_> {
 
     /// Takes the most important nodes out of the pile, and names them below the ground, one per row. Returns whether
     /// this node is among them.
-    fn draw_names(&mut self, figure: &mut Figure) -> bool {
+    fn draw_names(&mut self, drawing: &mut Drawing) -> bool {
         let tree = self.grid.tree;
         let mut has_this_node = false;
         let mut provider_count = 0;
@@ -157,12 +157,12 @@ impl Pile<'_> {
             has_this_node |= node.mark == Mark::ThisNode;
             provider_count += usize::from(node.mark == Mark::Provider);
             let mark = tree.drawn_mark(node);
-            figure.marks.insert(mark);
+            drawing.marks.insert(mark);
             let blank = if text::width(&node.name.id) + 2 <= self.width() { " " } else { "" };
             let name = Span::styled(node.name.fit(self.width() - 2), name_style(self.grid, node));
             let line = Line::from(vec![mark.to_span(self.grid.theme), Span::raw(blank), name]);
-            let cells = figure.put_centered(self.grid, self.index, self.note_y, line);
-            figure.on_click(cells, self.note_y..self.note_y + 1, node.on_click);
+            let cells = drawing.put_centered(self.grid, self.index, self.note_y, line);
+            drawing.on_click(cells, self.note_y..self.note_y + 1, node.on_click);
             self.note_y += 1;
         }
         has_this_node
@@ -181,7 +181,7 @@ impl Pile<'_> {
     }
 
     /// Draws a glyph for each node, with the marked nodes at the top of the pile. Returns the height.
-    fn draw_glyphs(&self, figure: &mut Figure, per_row: usize, stride: usize, is_above_you: bool) -> usize {
+    fn draw_glyphs(&self, drawing: &mut Drawing, per_row: usize, stride: usize, is_above_you: bool) -> usize {
         let known = self.nodes.iter().map(|(_, node)| Glyph { mark: node.mark, on_click: node.on_click });
         let tallied = self.tallies.iter().flat_map(|(mark, count)| iter::repeat_n(*mark, *count));
         let others = tallied.chain(iter::repeat(Mark::Plain)).map(|mark| Glyph { mark, on_click: None });
@@ -197,17 +197,17 @@ impl Pile<'_> {
         let widest = rows.iter().map(|row| row.len()).max().unwrap_or(1);
         let left = self.grid.centered(self.index, (widest - 1) * stride + 1);
         for (height, row) in (1..).zip(&rows) {
-            self.draw_row(figure, row, left, self.grid.ground - height, stride);
+            self.draw_row(drawing, row, left, self.grid.ground - height, stride);
         }
         rows.len()
     }
 
-    fn draw_row(&self, figure: &mut Figure, glyphs: &[Glyph], left: usize, y: usize, stride: usize) {
+    fn draw_row(&self, drawing: &mut Drawing, glyphs: &[Glyph], left: usize, y: usize, stride: usize) {
         for (x, glyph) in (left..).step_by(stride).zip(glyphs) {
-            figure.marks.insert(glyph.mark);
-            figure.put(x, y, glyph.mark.to_span(self.grid.theme));
+            drawing.marks.insert(glyph.mark);
+            drawing.put(x, y, glyph.mark.to_span(self.grid.theme));
             if glyph.mark != Mark::Plain {
-                figure.on_click(x..x + 1, y..y + 1, glyph.on_click);
+                drawing.on_click(x..x + 1, y..y + 1, glyph.on_click);
             }
         }
     }
@@ -216,7 +216,7 @@ impl Pile<'_> {
     /// for each mark whose nodes are not in that row.
     ///
     /// Returns the tallies for which there was no room.
-    fn draw_notes(&mut self, figure: &mut Figure, is_above_you: bool) -> BTreeMap<Mark, usize> {
+    fn draw_notes(&mut self, drawing: &mut Drawing, is_above_you: bool) -> BTreeMap<Mark, usize> {
         let mut counts = self.tallies.clone();
         let mut singles: Vec<Glyph> = Vec::new();
         for (_, node) in self.nodes.iter().filter(|(_, node)| node.mark != Mark::Plain) {
@@ -238,7 +238,7 @@ impl Pile<'_> {
         if !row.is_empty() {
             let stride = if 2 * row.len() <= self.width() { 2 } else { 1 };
             let left = self.grid.centered(self.index, (row.len() - 1) * stride + 1);
-            self.draw_row(figure, &row, left, self.note_y, stride);
+            self.draw_row(drawing, &row, left, self.note_y, stride);
             self.note_y += 1;
             self.count -= row.len();
         }
@@ -250,7 +250,7 @@ impl Pile<'_> {
                 self.format_tally(*mark, *count, max_lines)
             };
             for line in &lines {
-                self.draw_tally_line(figure, *mark, line, self.note_y);
+                self.draw_tally_line(drawing, *mark, line, self.note_y);
                 self.note_y += 1;
             }
             lines.is_empty()
@@ -260,14 +260,14 @@ impl Pile<'_> {
 
     /// Writes the important tallies that did not fit below the ground, such as those of holders and faults, in place of
     /// the bottom rows of the mass. Returns the number of rows used.
-    fn draw_tallies_over_mass(&self, figure: &mut Figure, counts: &BTreeMap<Mark, usize>) -> usize {
+    fn draw_tallies_over_mass(&self, drawing: &mut Drawing, counts: &BTreeMap<Mark, usize>) -> usize {
         // The pile's own count needs a row below the fork.
         let rows = (self.grid.fork_y_of(self.index) + 2..self.grid.ground).rev();
         let important = counts.range(..Mark::Responded);
         let lines = important.filter_map(|(mark, count)| Some((*mark, self.format_tally(*mark, *count, 1).pop()?)));
         let mut height = 0;
         for ((mark, line), y) in lines.zip(rows) {
-            self.draw_tally_line(figure, mark, &line, y);
+            self.draw_tally_line(drawing, mark, &line, y);
             height += 1;
         }
         height
@@ -302,15 +302,15 @@ impl Pile<'_> {
         Vec::from_iter(wordings.into_iter().find(|wording| max_lines > 0 && text::width(wording) <= self.width()))
     }
 
-    fn draw_tally_line(&self, figure: &mut Figure, mark: Mark, line: &str, y: usize) {
+    fn draw_tally_line(&self, drawing: &mut Drawing, mark: Mark, line: &str, y: usize) {
         if line.contains(mark.glyph()) {
-            figure.marks.insert(mark);
+            drawing.marks.insert(mark);
         }
-        figure.put_centered(self.grid, self.index, y, Span::styled(line.to_owned(), mark.style(self.grid.theme)));
+        drawing.put_centered(self.grid, self.index, y, Span::styled(line.to_owned(), mark.style(self.grid.theme)));
     }
 
     /// Draws the nodes as Braille dots or as a bar, from `first_row` upward. Returns the height.
-    fn draw_mass(&self, figure: &mut Figure, first_row: usize) -> usize {
+    fn draw_mass(&self, drawing: &mut Drawing, first_row: usize) -> usize {
         let Grid { scale, theme, ground, .. } = *self.grid;
         let per_row = scale.nodes_per_row();
         for row in first_row..scale.rows(self.count) {
@@ -325,7 +325,7 @@ impl Pile<'_> {
                 };
                 Span::styled(glyph.repeat((self.width() - 2).min(MAX_BAR_WIDTH)), theme.frame)
             };
-            figure.put_centered(self.grid, self.index, ground - 1 - row, span);
+            drawing.put_centered(self.grid, self.index, ground - 1 - row, span);
         }
         scale.rows(self.count)
     }

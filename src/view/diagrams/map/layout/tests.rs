@@ -93,7 +93,7 @@ fn add_nodes(tree: &mut Tree, distances: &[Distance], rng: &mut Rng) {
     }
 }
 
-fn for_each_layout(check: impl Fn(&Case, &Grid, &Figure)) {
+fn for_each_layout(check: impl Fn(&Case, &Grid, &Drawing)) {
     for case in (0..CASE_COUNT).map(Case::new) {
         check(&case, &Grid::new(&case.tree, case.room, &case.theme), &arrange(&case.tree, case.room, &case.theme));
     }
@@ -104,8 +104,8 @@ fn distances_in(column: &Column, tree: &Tree) -> Vec<Distance> {
 }
 
 /// Returns the row and the text of each piece that starts within `rows` of a column, in the order of drawing.
-fn texts_in(grid: &Grid, figure: &Figure, index: usize, rows: std::ops::Range<usize>) -> Vec<(usize, String)> {
-    let pieces = figure.pieces.iter().filter(|piece| rows.contains(&piece.y) && grid.spans[index].contains(&piece.x));
+fn texts_in(grid: &Grid, drawing: &Drawing, index: usize, rows: std::ops::Range<usize>) -> Vec<(usize, String)> {
+    let pieces = drawing.pieces.iter().filter(|piece| rows.contains(&piece.y) && grid.spans[index].contains(&piece.x));
     pieces.map(|piece| (piece.y, piece.line.to_string())).collect()
 }
 
@@ -123,9 +123,9 @@ fn count_nodes(text: &str) -> usize {
 
 #[test]
 fn nothing_overlaps_or_leaves_the_area() {
-    for_each_layout(|Case { seed, room, .. }, _, figure| {
+    for_each_layout(|Case { seed, room, .. }, _, drawing| {
         let mut cells = HashSet::new();
-        for piece in &figure.pieces {
+        for piece in &drawing.pieces {
             let end = piece.x + piece.line.width();
             assert!(end <= room.size.width.into(), "seed {seed}: {piece:?} is too wide");
             assert!(piece.y < room.size.height.into(), "seed {seed}: {piece:?} is too low");
@@ -151,9 +151,9 @@ fn every_node_is_in_one_column_and_columns_are_in_xor_order() {
 
 #[test]
 fn every_node_is_drawn_once_unless_a_bar_or_a_tally_takes_its_place() {
-    for_each_layout(|Case { seed, .. }, grid, figure| {
+    for_each_layout(|Case { seed, .. }, grid, drawing| {
         for (index, column) in grid.columns.iter().enumerate().filter(|(_, column)| column.shape != Shape::Center) {
-            let texts = texts_in(grid, figure, index, grid.fork_y_of(index) + 1..grid.ground + grid.label_rows + 1);
+            let texts = texts_in(grid, drawing, index, grid.fork_y_of(index) + 1..grid.ground + grid.label_rows + 1);
             let is_bar = texts.iter().any(|(_, text)| text.contains(|glyph| ('▁'..='▒').contains(&glyph)));
             let numbers_above_ground =
                 texts.iter().filter(|(y, text)| *y < grid.ground && text.contains(char::is_numeric));
@@ -188,10 +188,10 @@ fn bits_on_the_way_to_a_column_are_those_of_all_its_nodes() {
 /// Piles of the closest nodes need not follow the scale, because they have a glyph for each node at any scale.
 #[test]
 fn heights_follow_one_scale_and_no_pile_is_blank() {
-    for_each_layout(|Case { seed, tree, .. }, grid, figure| {
+    for_each_layout(|Case { seed, tree, .. }, grid, drawing| {
         for index in grid.piles() {
             let column = &grid.columns[index];
-            let texts = texts_in(grid, figure, index, grid.fork_y_of(index) + 1..grid.ground);
+            let texts = texts_in(grid, drawing, index, grid.fork_y_of(index) + 1..grid.ground);
             let numbers = texts.iter().filter(|(_, text)| text.contains(char::is_numeric));
             let count_y = numbers.map(|(y, _)| *y).min().expect("a pile has a count");
             let height = grid.ground - count_y - 1;
@@ -209,10 +209,10 @@ fn heights_follow_one_scale_and_no_pile_is_blank() {
 
 #[test]
 fn piles_of_glyphs_are_farther_apart_than_their_glyphs() {
-    for_each_layout(|Case { seed, .. }, grid, figure| {
+    for_each_layout(|Case { seed, .. }, grid, drawing| {
         let Scale::Glyphs { stride, .. } = grid.scale else { return };
         let lowest_row = |index: usize| {
-            let pieces = figure.pieces.iter().filter(|piece| piece.y + 1 == grid.ground);
+            let pieces = drawing.pieces.iter().filter(|piece| piece.y + 1 == grid.ground);
             pieces.map(|piece| piece.x).filter(move |x| grid.spans[index].contains(x))
         };
         for (left, right) in grid.piles().zip(grid.piles().skip(1)) {
@@ -236,7 +236,7 @@ fn word_of_a_count_means_one_thing() {
 
 #[test]
 fn every_pile_shows_its_most_important_mark() {
-    for_each_layout(|Case { seed, tree, .. }, grid, figure| {
+    for_each_layout(|Case { seed, tree, .. }, grid, drawing| {
         for index in grid.piles() {
             let column = &grid.columns[index];
             let marks =
@@ -245,7 +245,7 @@ fn every_pile_shows_its_most_important_mark() {
                 continue;
             };
 
-            let texts = texts_in(grid, figure, index, grid.fork_y_of(index) + 1..grid.ground + grid.label_rows + 1);
+            let texts = texts_in(grid, drawing, index, grid.fork_y_of(index) + 1..grid.ground + grid.label_rows + 1);
             // Below "you", a holder's mark must come with the holder's name, or else be left out.
             if mark.is_copy() && texts.iter().any(|(_, text)| text.starts_with('@')) {
                 let own_y = texts.iter().find(|(_, text)| text.starts_with('@')).map(|(y, _)| *y);
@@ -262,10 +262,11 @@ fn every_pile_shows_its_most_important_mark() {
 
 #[test]
 fn bracket_runs_from_the_farthest_to_the_nearest_of_the_closest() {
-    for_each_layout(|Case { seed, tree, room, .. }, grid, figure| {
+    for_each_layout(|Case { seed, tree, room, .. }, grid, drawing| {
         let Some((nearest, farthest)) = tree.closest.first().zip(tree.closest.last()) else { return };
         let is_bracket = |text: &str| text.contains('╰');
-        let piece = figure.pieces.iter().find(|piece| is_bracket(&piece.line.to_string())).expect("there is a bracket");
+        let piece =
+            drawing.pieces.iter().find(|piece| is_bracket(&piece.line.to_string())).expect("there is a bracket");
         let text: Vec<char> = piece.line.to_string().chars().collect();
         let [start, end] =
             ['╰', '╯'].map(|corner| piece.x + text.iter().position(|glyph| *glyph == corner).expect("a corner"));

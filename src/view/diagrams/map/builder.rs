@@ -86,7 +86,7 @@ impl<'a> From<&'a CrawledPeer> for Member<'a> {
 }
 
 /// A tree under construction.
-pub(super) struct Census<'a> {
+pub(super) struct TreeBuilder<'a> {
     scene: &'a Scene<'a>,
     source: Source<'a>,
     /// The pane in which a click selects a marked node.
@@ -105,7 +105,7 @@ pub(super) struct Census<'a> {
     added_count: usize,
 }
 
-impl<'a> Census<'a> {
+impl<'a> TreeBuilder<'a> {
     pub(super) fn new(
         scene: &'a Scene<'a>,
         source: Source<'a>,
@@ -119,7 +119,7 @@ impl<'a> Census<'a> {
         // If the demo's IDs were chosen explicitly, the nodes stay visible: the quiz then tests reading the tree rather
         // than estimating a count.
         let hides_nodes = hides_counts && demo.ids.is_none();
-        let mut census = Self {
+        let mut builder = Self {
             scene,
             source,
             pane,
@@ -133,19 +133,19 @@ impl<'a> Census<'a> {
         };
         match source {
             Source::Demo => {
-                census.count_demo_nodes();
-                census.count_running_faults();
+                builder.count_demo_nodes();
+                builder.count_running_faults();
             }
-            Source::Crawl(crawl) => census.count_crawled_peers(crawl),
+            Source::Crawl(crawl) => builder.count_crawled_peers(crawl),
             Source::KnownPeers => {
                 let peers: Vec<_> =
                     state.peers.filter_candidates().filter(|peer| !peer.is_temporary() && !is_left_out(peer)).collect();
-                census.counted_peers = peers.iter().map(|peer| peer.position).collect();
-                census.count_members(peers.into_iter().map(Member::from));
+                builder.counted_peers = peers.iter().map(|peer| peer.position).collect();
+                builder.count_members(peers.into_iter().map(Member::from));
             }
             Source::None => {}
         }
-        census
+        builder
     }
 
     /// Returns the level that a position belongs to, or `None` for the node at the center.

@@ -21,7 +21,7 @@ pub(in crate::view::diagrams::map) struct Piece {
 }
 
 #[derive(Debug, Default)]
-pub(in crate::view::diagrams::map) struct Figure {
+pub(in crate::view::diagrams::map) struct Drawing {
     pub(crate) pieces: Vec<Piece>,
     /// The clickable areas. Where two overlap, the later one gets the click.
     pub(crate) click_targets: Vec<(Rect, ClickTarget)>,
@@ -30,7 +30,7 @@ pub(in crate::view::diagrams::map) struct Figure {
     pub(super) marks: BTreeSet<Mark>,
 }
 
-impl Figure {
+impl Drawing {
     pub(super) fn put(&mut self, x: usize, y: usize, line: impl Into<Line<'static>>) {
         self.pieces.push(Piece { x, y, line: line.into() });
     }
