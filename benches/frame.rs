@@ -14,7 +14,7 @@ use std::{
 use criterion::{BenchmarkGroup, Criterion, criterion_group, criterion_main, measurement::WallTime};
 use kadscope::{
     ui::{
-        ClickTarget, Page, Pane, Row, Ui,
+        ClickTarget, Page, Pane, Row, Ui, View,
         action::{Action, AppAction},
         lists::node_list::{NodeColumn, NodeList, NodesView},
     },
@@ -242,9 +242,9 @@ fn demo_network(criterion: &mut Criterion) {
 
     measure(&mut fixture, "idle map", Ui::default());
     for (case, actions) in [
-        ("selected peer", vec![Action::ShowView(1), Action::Move(5)]),
-        ("selected peer, sorted by name", vec![Action::ShowView(1), Action::SortByNextColumn]),
-        ("selected bucket", vec![Action::ShowView(2)]),
+        ("selected peer", vec![Action::ShowView(View::Pane(Pane::Peers)), Action::Move(5)]),
+        ("selected peer, sorted by name", vec![Action::ShowView(View::Pane(Pane::Peers)), Action::SortByNextColumn]),
+        ("selected bucket", vec![Action::ShowView(View::Pane(Pane::Buckets))]),
     ] {
         let ui = fixture.ui_after(actions);
         measure(&mut fixture, case, ui);

@@ -29,7 +29,7 @@ pub use lists::{
 };
 pub use navigation::{Focus, page_stack::MAX_CENSUS_PEERS};
 pub use page::{OpenPage, Page, Topic};
-pub use panes::{FUNCTION_KEY_VIEWS, LookupView, Pane};
+pub use panes::{LookupView, Pane, View};
 pub use player::script::{CaptionParts, Progress, Script};
 pub use prompt::Prompt;
 pub use scroll::{ScrollArea, ScrollOffsets};
@@ -340,7 +340,7 @@ impl Ui {
             Action::Explain => self.explain(was_explaining, state, demo),
             Action::Click(target) => return self.on_click(target, state, demo),
             Action::Scroll(target, rows) => self.on_scroll(target, rows, state, demo),
-            Action::ShowView(number) => self.show_view(number, state, demo),
+            Action::ShowView(view) => self.show_view(view, state, demo),
             Action::SortByNextColumn => self.change_sort(SortChange::NextColumn, state, demo),
             Action::ReverseSort => self.change_sort(SortChange::Reverse, state, demo),
             Action::Redraw => return Some(Effect::Redraw),
@@ -418,11 +418,8 @@ impl Ui {
 
     /// Shows the view for a function key. If that pane already has the focus, the key toggles the zoom instead, or
     /// closes the pane if it is a full-screen pane.
-    fn show_view(&mut self, number: u8, state: &State, demo: &DemoNetwork) {
-        let view = usize::from(number).checked_sub(1).and_then(|index| FUNCTION_KEY_VIEWS.get(index).copied());
-        // The keymap only produces numbers that are in range.
-        let Some(view) = view else { return };
-        let Some(pane) = view else {
+    fn show_view(&mut self, view: View, state: &State, demo: &DemoNetwork) {
+        let View::Pane(pane) = view else {
             self.toggle_page(Page::Notices, state, demo);
             return;
         };

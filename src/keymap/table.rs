@@ -4,7 +4,7 @@ use crossterm::event::{KeyCode, KeyModifiers};
 use tui_input::InputRequest;
 
 use super::{Binding, Hint, HintLabel, Precondition, Scope};
-use crate::ui::action::Action;
+use crate::ui::{Pane, View, action::Action};
 use kadscope_engine::replay::{PlayerCommand, SeekDirection};
 
 const NONE: KeyModifiers = KeyModifiers::NONE;
@@ -624,20 +624,20 @@ pub static BINDINGS: &[Binding] = &[
         condition: Precondition::Always,
         hint: None,
         chords: &[
-            (KeyCode::F(2), NONE, Action::ShowView(1)),
-            (KeyCode::F(3), NONE, Action::ShowView(2)),
-            (KeyCode::F(4), NONE, Action::ShowView(3)),
-            (KeyCode::F(5), NONE, Action::ShowView(4)),
-            (KeyCode::F(6), NONE, Action::ShowView(5)),
-            (KeyCode::Char('2'), ALT, Action::ShowView(1)),
-            (KeyCode::Char('3'), ALT, Action::ShowView(2)),
-            (KeyCode::Char('4'), ALT, Action::ShowView(3)),
-            (KeyCode::Char('5'), ALT, Action::ShowView(4)),
-            (KeyCode::Char('6'), ALT, Action::ShowView(5)),
-            (KeyCode::F(7), NONE, Action::ShowView(6)),
-            (KeyCode::F(8), NONE, Action::ShowView(7)),
-            (KeyCode::Char('7'), ALT, Action::ShowView(6)),
-            (KeyCode::Char('8'), ALT, Action::ShowView(7)),
+            (KeyCode::F(2), NONE, Action::ShowView(View::Pane(Pane::Peers))),
+            (KeyCode::F(3), NONE, Action::ShowView(View::Pane(Pane::Buckets))),
+            (KeyCode::F(4), NONE, Action::ShowView(View::Pane(Pane::Queries))),
+            (KeyCode::F(5), NONE, Action::ShowView(View::Log)),
+            (KeyCode::F(6), NONE, Action::ShowView(View::Pane(Pane::Nodes))),
+            (KeyCode::Char('2'), ALT, Action::ShowView(View::Pane(Pane::Peers))),
+            (KeyCode::Char('3'), ALT, Action::ShowView(View::Pane(Pane::Buckets))),
+            (KeyCode::Char('4'), ALT, Action::ShowView(View::Pane(Pane::Queries))),
+            (KeyCode::Char('5'), ALT, Action::ShowView(View::Log)),
+            (KeyCode::Char('6'), ALT, Action::ShowView(View::Pane(Pane::Nodes))),
+            (KeyCode::F(7), NONE, Action::ShowView(View::Pane(Pane::Records))),
+            (KeyCode::F(8), NONE, Action::ShowView(View::Pane(Pane::Requests))),
+            (KeyCode::Char('7'), ALT, Action::ShowView(View::Pane(Pane::Records))),
+            (KeyCode::Char('8'), ALT, Action::ShowView(View::Pane(Pane::Requests))),
         ],
     },
     Binding {

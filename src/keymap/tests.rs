@@ -6,7 +6,7 @@ use super::*;
 use crate::{
     keymap::HintLabel,
     ui::{
-        ClickTarget, FUNCTION_KEY_VIEWS, Page, Pane, ScreenMode, Script, Source, UiOptions, action::AppAction,
+        ClickTarget, Page, Pane, ScreenMode, Script, Source, UiOptions, View, action::AppAction,
         lists::node_list::NodeList,
     },
 };
@@ -122,8 +122,8 @@ fn key_action_depends_on_scope() {
         (&typed, Char('x'), ALT, None),
         (&typed, Char('x'), CTRL, None),
         (&typed, F(1), NONE, Some(Action::Help)),
-        (&typed, F(3), NONE, Some(Action::ShowView(2))),
-        (&typed, Char('3'), ALT, Some(Action::ShowView(2))),
+        (&typed, F(3), NONE, Some(Action::ShowView(View::Pane(Pane::Buckets)))),
+        (&typed, Char('3'), ALT, Some(Action::ShowView(View::Pane(Pane::Buckets)))),
         (&typed, F(9), NONE, None),
         (&typed, Char('l'), CTRL, Some(Action::Redraw)),
         (&typed_in_panes, Down, NONE, Some(Action::Move(1))),
@@ -138,7 +138,7 @@ fn key_action_depends_on_scope() {
         (&network, Char('>'), SHIFT, Some(Action::SortByNextColumn)),
         (&network, Char('<'), NONE, Some(Action::ReverseSort)),
         (&network, Enter, NONE, Some(Action::Open)),
-        (&typed, F(6), NONE, Some(Action::ShowView(5))),
+        (&typed, F(6), NONE, Some(Action::ShowView(View::Pane(Pane::Nodes)))),
         (&page, Down, NONE, Some(Action::Move(1))),
         (&page, Char('q'), NONE, typed_char('q')),
         (&page, Char(':'), NONE, Some(Action::FocusPrompt)),
@@ -370,7 +370,8 @@ fn repeated_escape_returns_to_prompt_and_keeps_line() {
 
 #[test]
 fn each_view_has_its_function_key() {
-    for (view, key) in (1..).zip(2..).take(FUNCTION_KEY_VIEWS.len()) {
+    for (view, key) in View::all().into_iter().zip(2..) {
+        assert_eq!(view.function_key(), key);
         for (code, held) in
             [(KeyCode::F(key), KeyModifiers::NONE), (KeyCode::Char((b'0' + key).into()), KeyModifiers::ALT)]
         {

@@ -3,7 +3,7 @@
 
 use tui_input::InputRequest;
 
-use super::{Page, Pane, Row, ScrollOffsets, Source, status_message::StatusMessage};
+use super::{Page, Pane, Row, ScrollOffsets, Source, View, status_message::StatusMessage};
 use crate::script::Outline;
 use kadscope_engine::{
     command::Command,
@@ -79,8 +79,7 @@ pub enum Action {
     Click(ClickTarget),
     /// Scroll down by this many rows, or up if negative.
     Scroll(ClickTarget, i32),
-    /// Show one of the [`FUNCTION_KEY_VIEWS`](super::FUNCTION_KEY_VIEWS). They are numbered from 1, which is F2.
-    ShowView(u8),
+    ShowView(View),
     /// Sort the focused list by the next column.
     SortByNextColumn,
     /// Reverse the sort order.
@@ -199,8 +198,8 @@ pub enum ClickTarget {
     Menu,
     /// A truncated notice above the prompt. A click opens the log, which has the full text.
     CutNotice,
-    /// An entry in the function key bar, identified by the number of its view.
-    View(u8),
+    /// An entry in the function key bar, or a title or preview that acts like its function key.
+    View(View),
     /// A hint in the footer, identified by its key.
     FooterHint(&'static str),
     /// A point on the timeline of a recording.

@@ -18,17 +18,6 @@ pub enum Pane {
     Requests,
 }
 
-/// The panes that `F2` to `F8` show. `None` stands for the notices page.
-pub const FUNCTION_KEY_VIEWS: [Option<Pane>; Pane::VARIANTS.len() + 1] = [
-    Some(Pane::Peers),
-    Some(Pane::Buckets),
-    Some(Pane::Queries),
-    None,
-    Some(Pane::Nodes),
-    Some(Pane::Records),
-    Some(Pane::Requests),
-];
-
 impl Pane {
     /// Returns whether this pane takes up the whole screen.
     pub fn is_full_screen(self) -> bool {
@@ -42,6 +31,35 @@ impl Pane {
             Self::Nodes => &[Self::Nodes],
             Self::Records => &[Self::Records],
             Self::Requests => &[Self::Requests],
+        }
+    }
+}
+
+/// What one of the keys `F2` to `F8` shows.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
+pub enum View {
+    Pane(Pane),
+    Log,
+}
+
+impl View {
+    /// Returns all views, in the order of their keys.
+    pub fn all() -> Vec<Self> {
+        let mut views: Vec<Self> = Pane::VARIANTS.iter().copied().map(Self::Pane).chain([Self::Log]).collect();
+        views.sort_by_key(|view| view.function_key());
+        views
+    }
+
+    /// Returns the number of the view's key, such as 6 for `F6`.
+    pub fn function_key(self) -> u8 {
+        match self {
+            Self::Pane(Pane::Peers) => 2,
+            Self::Pane(Pane::Buckets) => 3,
+            Self::Pane(Pane::Queries) => 4,
+            Self::Log => 5,
+            Self::Pane(Pane::Nodes) => 6,
+            Self::Pane(Pane::Records) => 7,
+            Self::Pane(Pane::Requests) => 8,
         }
     }
 }

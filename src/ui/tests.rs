@@ -243,7 +243,11 @@ fn vanished_selection_is_replaced_by_first_row() {
     perform(&mut ui, &state, [Action::Open]);
     assert_eq!(ui.top_page().cloned(), None, "the first Enter selects the row, but does not open it");
     assert_eq!(ui.selected_row(Pane::Peers), Some(Row::Peer(peer(5))));
-    perform(&mut ui, &state, [Action::SelectFirst, Action::ShowView(2), Action::ShowView(3)]);
+    perform(
+        &mut ui,
+        &state,
+        [Action::SelectFirst, Action::ShowView(View::Pane(Pane::Buckets)), Action::ShowView(View::Pane(Pane::Queries))],
+    );
     assert_eq!(ui.selected_row(Pane::Peers), Some(Row::Peer(peer(5))));
     assert_eq!(ui.selected_bucket(&state), Some(0));
     assert_eq!(ui.selected_query(), Some(QueryId(2)));
@@ -268,7 +272,7 @@ fn selection_moves_among_filtered_rows() {
     assert_eq!(ui.top_page().cloned(), None);
     perform(&mut ui, &state, [Action::Edit(InputRequest::DeletePrevChar)]);
     assert_eq!(ui.filter(), "!");
-    perform(&mut ui, &state, [Action::ShowView(3)]);
+    perform(&mut ui, &state, [Action::ShowView(View::Pane(Pane::Queries))]);
     assert_eq!(ui.filter(), "", "the filter belonged to the other pane");
 }
 
@@ -405,10 +409,10 @@ fn any_action() -> impl Strategy<Value = Action> {
             Action::PreviousPane, Action::Move(1), Action::Move(-1), Action::MovePage(1), Action::MovePage(-1),
             Action::SelectFirst, Action::SelectLast, Action::Open, Action::Back, Action::ToggleZoom, Action::Filter, Action::Copy,
             Action::ToggleFreeze, Action::Help, Action::Explain, Action::NextView, Action::SearchHistory,
-            Action::ShowView(1), Action::ShowView(2), Action::ShowView(3), Action::ShowView(4),
-            Action::ShowView(5), Action::SortByNextColumn, Action::ReverseSort, Action::Redraw, Action::Suspend, Action::ClearOrQuit,
+            Action::SortByNextColumn, Action::ReverseSort, Action::Redraw, Action::Suspend, Action::ClearOrQuit,
             Action::Quit,
         ]),
+        1 => select(View::all()).prop_map(Action::ShowView),
         1 => select(vec![
             InputRequest::GoToPrevChar, InputRequest::GoToNextWord, InputRequest::GoToStart,
             InputRequest::DeletePrevChar, InputRequest::DeletePrevWord, InputRequest::DeleteTillEnd, InputRequest::Yank,

@@ -31,7 +31,7 @@ impl Ui {
             }
             ClickTarget::Prompt => self.navigation.focus = Focus::Prompt,
             ClickTarget::CutNotice => self.open_page(Page::Notices, state, demo),
-            ClickTarget::View(number) => self.show_view(number, state, demo),
+            ClickTarget::View(view) => self.show_view(view, state, demo),
             // These targets are covered while a page is open.
             ClickTarget::Pane(_) | ClickTarget::Row(..) | ClickTarget::Lookup(..)
                 if !self.navigation.pages.is_empty() => {}

@@ -7,7 +7,7 @@ pub(super) fn click_targets() -> Vec<ClickTarget> {
     let mut targets = vec![
         ClickTarget::Prompt,
         ClickTarget::CutNotice,
-        ClickTarget::View(6),
+        ClickTarget::View(View::Pane(Pane::Records)),
         ClickTarget::Page,
         ClickTarget::Menu,
         ClickTarget::Candidate(1),

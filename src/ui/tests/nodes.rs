@@ -19,25 +19,25 @@ fn demo_network_opens_and_closes_from_every_pane() {
     };
     let network = Pane::Nodes;
     for (action, expected) in [
-        (Action::ShowView(5), (Focus::Pane, network)),
-        (Action::ShowView(5), (Focus::Pane, Pane::Queries)),
-        (Action::ShowView(5), (Focus::Pane, network)),
+        (Action::ShowView(View::Pane(Pane::Nodes)), (Focus::Pane, network)),
+        (Action::ShowView(View::Pane(Pane::Nodes)), (Focus::Pane, Pane::Queries)),
+        (Action::ShowView(View::Pane(Pane::Nodes)), (Focus::Pane, network)),
         (Action::NextPane, (Focus::Prompt, network)),
-        (Action::ShowView(5), (Focus::Pane, network)),
+        (Action::ShowView(View::Pane(Pane::Nodes)), (Focus::Pane, network)),
         (Action::PreviousPane, (Focus::Prompt, network)),
         (Action::FocusPane, (Focus::Pane, network)),
         (Action::FocusPrompt, (Focus::Prompt, network)),
         (Action::Back, (Focus::Prompt, Pane::Queries)),
-        (Action::ShowView(5), (Focus::Pane, network)),
+        (Action::ShowView(View::Pane(Pane::Nodes)), (Focus::Pane, network)),
         (Action::Filter, (Focus::Filter, network)),
         (Action::Submit, (Focus::Pane, network)),
         (Action::Back, (Focus::Prompt, Pane::Queries)),
-        (Action::ShowView(5), (Focus::Pane, network)),
-        (Action::ShowView(1), (Focus::Pane, Pane::Peers)),
+        (Action::ShowView(View::Pane(Pane::Nodes)), (Focus::Pane, network)),
+        (Action::ShowView(View::Pane(Pane::Peers)), (Focus::Pane, Pane::Peers)),
     ] {
         assert_eq!(focus_after(&action), expected, "{action:?}");
     }
-    perform(&mut ui, &sample_state(), [Action::ShowView(5)]);
+    perform(&mut ui, &sample_state(), [Action::ShowView(View::Pane(Pane::Nodes))]);
     assert_eq!(ui.pane(), network, "without a demo network, the pane shows the known or crawled peers");
 }
 
@@ -45,7 +45,7 @@ fn demo_network_opens_and_closes_from_every_pane() {
 fn first_action_of_node_switches_to_it() {
     let mut ui = ui_after([Action::ToggleFreeze]);
     let demo = demo_network(5);
-    perform_in_demo(&mut ui, &demo, [Action::ShowView(5)]);
+    perform_in_demo(&mut ui, &demo, [Action::ShowView(View::Pane(Pane::Nodes))]);
     while NodeList::new(&ui, &sample_state(), &demo).sort != Sort::default() {
         perform_in_demo(&mut ui, &demo, [Action::SortByNextColumn]);
     }

@@ -9,12 +9,13 @@ use kadscope_engine::{
 #[test]
 fn each_view_has_a_command() {
     let state = sample_state();
-    for (number, word) in ["peers", "buckets", "queries", "log", "network", "records", "requests"].iter().enumerate() {
+    for (view, word) in
+        View::all().into_iter().zip(["peers", "buckets", "queries", "log", "network", "records", "requests"])
+    {
         let mut typed = Ui::default();
         let mut pressed = Ui::default();
         assert_eq!(submit(&mut typed, &state, word), None, "{word}");
-        let key = u8::try_from(number + 1).expect("a function key");
-        perform(&mut pressed, &state, [Action::ShowView(key)]);
+        perform(&mut pressed, &state, [Action::ShowView(view)]);
         assert_eq!(typed.pane(), pressed.pane(), "{word}");
         assert_eq!(typed.top_page(), pressed.top_page(), "{word}");
         assert_eq!(typed.focus(), pressed.focus(), "{word}");
@@ -109,7 +110,7 @@ fn enter_on_lookup_row_opens_its_peer() {
 fn notice_opens_in_full_then_its_query() {
     let mut ui = Ui::default();
     let state = sample_state();
-    perform(&mut ui, &state, [Action::ShowView(4), Action::Open]);
+    perform(&mut ui, &state, [Action::ShowView(View::Log), Action::Open]);
     let newest =
         ui.visible_notices(&state, &DemoNetwork::default()).next().expect("the get should have left a notice").number;
     assert_eq!(ui.top_page().cloned(), Some(Page::Notice(newest)));
@@ -164,9 +165,9 @@ fn help_and_notices_can_be_toggled() {
     let state = sample_state();
     perform(&mut ui, &state, [Action::Help]);
     assert_eq!(ui.top_page().cloned(), Some(Page::Help { topic: None }));
-    perform(&mut ui, &state, [Action::ShowView(4)]);
+    perform(&mut ui, &state, [Action::ShowView(View::Log)]);
     assert_eq!(ui.top_page().cloned(), Some(Page::Notices));
-    perform(&mut ui, &state, [Action::ShowView(4)]);
+    perform(&mut ui, &state, [Action::ShowView(View::Log)]);
     assert_eq!(ui.top_page().cloned(), Some(Page::Help { topic: None }), "the help page is below");
     perform(&mut ui, &state, [Action::Help]);
     assert_eq!(ui.top_page().cloned(), None);
@@ -189,7 +190,7 @@ fn vanished_row_is_replaced_by_first_row() {
     let mut other_state = state.clone();
     let warning = Warning::Recorded("only in the other state".to_owned());
     other_state.apply(&Event::Notice { warning }, Duration::from_secs(2).into());
-    perform(&mut ui, &other_state, [Action::ShowView(4)]);
+    perform(&mut ui, &other_state, [Action::ShowView(View::Log)]);
     let vanished = ui.selected_page_row();
     assert!(matches!(vanished, Some(Row::Notice(_))));
     perform(&mut ui, &state, [Action::Open]);

@@ -296,7 +296,7 @@ fn script_waits_while_viewer_does_something_else() {
     assert_eq!(harness.perform(Action::Submit), ["get other"]);
     harness.start_query(1, Kind::Get);
     harness.finish_query(1);
-    harness.perform(Action::ShowView(5));
+    harness.perform(Action::ShowView(View::Pane(Pane::Nodes)));
     harness.perform(Action::Back);
     assert_eq!(harness.press_enter(), ["pause", "put greeting hello"]);
     harness.start_query(2, Kind::Put);

@@ -1,7 +1,7 @@
 //! The tabs that switch between panes, and the function keys of the full-screen views.
 
 use crate::{
-    ui::{ClickTarget, FUNCTION_KEY_VIEWS, Page, Pane, Ui},
+    ui::{ClickTarget, Page, Pane, Ui, View},
     view::{
         Scene,
         widgets::canvas::{Canvas, to_u16},
@@ -76,11 +76,15 @@ pub(crate) fn draw_tabs(canvas: &mut Canvas, area: Rect, scene: &Scene) {
 pub(crate) fn draw_page_keys(canvas: &mut Canvas, area: Rect, scene: &Scene) {
     let theme = scene.theme;
     let mut x = area.right().saturating_sub(PAGE_KEYS_WIDTH);
-    for (view, pane) in (1..).zip(FUNCTION_KEY_VIEWS).filter(|(_, pane)| pane.is_none_or(Pane::is_full_screen)) {
-        let key = format!(" F{} ", view + 1);
-        let title = format!("{} ", pane.map_or("Log", name));
+    for view in View::all() {
+        let title = match view {
+            View::Log => "Log ".to_owned(),
+            View::Pane(pane) if pane.is_full_screen() => format!("{} ", name(pane)),
+            View::Pane(_) => continue,
+        };
+        let key = format!(" F{} ", view.function_key());
         let width = to_u16(key.len() + title.len());
-        let spans = if is_open(scene.ui, pane) {
+        let spans = if is_open(scene.ui, view) {
             [Span::styled(key, theme.selected), Span::styled(title, theme.selected)]
         } else {
             [Span::styled(key, theme.strong_accent), Span::styled(title, theme.quiet)]
@@ -91,11 +95,9 @@ pub(crate) fn draw_page_keys(canvas: &mut Canvas, area: Rect, scene: &Scene) {
     }
 }
 
-/// Returns whether the given full-screen pane is currently shown. If `pane` is `None`, checks the log page instead.
-fn is_open(ui: &Ui, pane: Option<Pane>) -> bool {
-    match (ui.top_page(), pane) {
-        (Some(top), None) => matches!(top, Page::Notices | Page::Notice(_)),
-        (None, Some(pane)) => ui.pane() == pane,
-        (Some(_), Some(_)) | (None, None) => false,
+fn is_open(ui: &Ui, view: View) -> bool {
+    match view {
+        View::Log => matches!(ui.top_page(), Some(Page::Notices | Page::Notice(_))),
+        View::Pane(pane) => ui.top_page().is_none() && ui.pane() == pane,
     }
 }

@@ -6,7 +6,7 @@ use ratatui::{layout::Rect, text::Line};
 use super::{buckets, peers, queries, records};
 use crate::{
     ui::{
-        ClickTarget, FUNCTION_KEY_VIEWS, Pane,
+        ClickTarget, Pane, View,
         lists::requests::{ListedRequest, RequestsView},
     },
     view::{
@@ -141,9 +141,7 @@ fn draw_frame(canvas: &mut Canvas, area: Rect, scene: &Scene, pane: Pane, name: 
         title.push(part(1, count, scene.theme.quiet));
     }
     let inside = frame::draw(canvas, area, scene, pane, title);
-    if let Some((view, _)) = (1..).zip(FUNCTION_KEY_VIEWS).find(|(_, other)| *other == Some(pane)) {
-        canvas.add_click_target(area, ClickTarget::View(view));
-    }
+    canvas.add_click_target(area, ClickTarget::View(View::Pane(pane)));
     inside
 }
 

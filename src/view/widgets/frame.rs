@@ -16,7 +16,7 @@ use super::{
     text,
 };
 use crate::{
-    ui::{ClickTarget, FUNCTION_KEY_VIEWS, Pane, Row, Rows},
+    ui::{ClickTarget, Pane, Row, Rows, View},
     view::{Charset, Scene},
 };
 
@@ -176,9 +176,11 @@ pub(crate) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene, pane: Pane, m
     }
     canvas.add_click_target(area, ClickTarget::Pane(pane));
 
-    let view = (1..).zip(FUNCTION_KEY_VIEWS).find(|(_, other)| *other == Some(pane) && !scene.hides.controls);
-    if let (Some((view, _)), Some(name)) = (view, title.first_mut()) {
-        name.spans.insert(0, Span::styled(format!("F{} ", view + 1), scene.theme.strong_accent));
+    if !scene.hides.controls
+        && let Some(name) = title.first_mut()
+    {
+        let view = View::Pane(pane);
+        name.spans.insert(0, Span::styled(format!("F{} ", view.function_key()), scene.theme.strong_accent));
         if is_framed(canvas, area) {
             let name_area = Rect { x: area.x + 2, width: to_u16(name.width()), height: 1, ..area };
             canvas.add_click_target(name_area.intersection(area), ClickTarget::View(view));

@@ -35,7 +35,7 @@ use std::{
 
 use kadscope::{
     ui::{
-        ClickTarget, Focus, LookupView, Page, Pane, Row, Script, Topic, Ui, UiOptions,
+        ClickTarget, Focus, LookupView, Page, Pane, Row, Script, Topic, Ui, UiOptions, View,
         action::{Action, AppAction},
     },
     view::{self, Charset, Theme, Themes, scene::Scene},

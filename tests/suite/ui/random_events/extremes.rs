@@ -7,7 +7,7 @@ use fastrand::Rng;
 use kadscope::{
     report::{self, SessionView},
     ui::{
-        FUNCTION_KEY_VIEWS, Page, Ui,
+        Page, Ui, View,
         action::{Action, AppAction},
     },
     view::{Theme, draw, scene::Scene},
@@ -124,9 +124,9 @@ fn generate_recording(odds: Odds, rng: &mut Rng) -> Vec<Value> {
 
 /// Returns sequences of actions that together show every pane and page, with random selections.
 fn tours(state: &State, rng: &mut Rng) -> Vec<Vec<Action>> {
-    let views = (1..)
-        .zip(FUNCTION_KEY_VIEWS)
-        .map(|(number, _)| vec![Action::ShowView(number), Action::Move(rng.i32(0..6)), Action::NextView, Action::Open]);
+    let views = View::all()
+        .into_iter()
+        .map(|view| vec![Action::ShowView(view), Action::Move(rng.i32(0..6)), Action::NextView, Action::Open]);
     let mut tours: Vec<_> = views.collect();
 
     let mut pages = vec![Page::Census, Page::Mdns, Page::RoutingChanges(ChangeFilter::default())];

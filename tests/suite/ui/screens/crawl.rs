@@ -212,7 +212,8 @@ fn map_does_not_count_another_value_as_a_copy() {
             copy.value = Some(b"outdated".to_vec());
         }
     });
-    let map = world.after(Action::ShowView(5)).draw(160, 48, &Theme::color()).pane_text(Pane::Nodes);
+    let map =
+        world.after(Action::ShowView(View::Pane(Pane::Nodes))).draw(160, 48, &Theme::color()).pane_text(Pane::Nodes);
     assert_shows(&map, "1 node had a different value");
     assert_shows(&map, "on only 19 of its 20 closest known peers");
 }

@@ -16,13 +16,13 @@ const SIZE: Size = (120, 36);
 
 pub(super) fn worlds() -> Vec<NamedWorld> {
     vec![
-        ("detail-peer", with_pending_peer(4).0.after(Action::ShowView(1))),
-        ("detail-bucket", with_countdown(4).after(Action::ShowView(2))),
-        ("detail-bucket-large", with_countdown(20).after(Action::ShowView(2))),
-        ("detail-record-replaced", with_replaced_values(1).after(Action::ShowView(6))),
+        ("detail-peer", with_pending_peer(4).0.after(Action::ShowView(View::Pane(Pane::Peers)))),
+        ("detail-bucket", with_countdown(4).after(Action::ShowView(View::Pane(Pane::Buckets)))),
+        ("detail-bucket-large", with_countdown(20).after(Action::ShowView(View::Pane(Pane::Buckets)))),
+        ("detail-record-replaced", with_replaced_values(1).after(Action::ShowView(View::Pane(Pane::Records)))),
         ("overlay-lookup", busy().after(Action::Explain)),
-        ("overlay-table", with_countdown(4).after(Action::ShowView(2)).after(Action::Explain)),
-        ("overlay-requests", busy().after(Action::ShowView(7)).after(Action::Explain)),
+        ("overlay-table", with_countdown(4).after(Action::ShowView(View::Pane(Pane::Buckets))).after(Action::Explain)),
+        ("overlay-requests", busy().after(Action::ShowView(View::Pane(Pane::Requests))).after(Action::Explain)),
     ]
 }
 
@@ -283,8 +283,8 @@ fn records_log_and_changes_are_filtered_and_reversed() {
         change(&mut world, 80.0, id(number), Change::Removed, None);
     }
     let lists = vec![
-        (world.clone().after(Action::ShowView(6)), "key", ["key2  ", "key1  "], None),
-        (world.clone().after(Action::ShowView(4)), "under", ["under key2", "under key1"], Some("listening on")),
+        (world.clone().after(Action::ShowView(View::Pane(Pane::Records))), "key", ["key2  ", "key1  "], None),
+        (world.clone().after(Action::ShowView(View::Log)), "under", ["under key2", "under key1"], Some("listening on")),
         (
             world.with_page(Page::RoutingChanges(ChangeFilter::default())),
             "n1",
@@ -414,6 +414,9 @@ fn record_says_which_value_a_get_chose() {
         world.apply(2.2, Event::ValueChosen { query: QueryId(1), chosen });
         world.finish_query(2.2, 1, 1, 0);
 
-        assert_shows(&screen(&world.after(Action::ShowView(6))), &format!("{label}: blue (not the value held here)"));
+        assert_shows(
+            &screen(&world.after(Action::ShowView(View::Pane(Pane::Records)))),
+            &format!("{label}: blue (not the value held here)"),
+        );
     }
 }

@@ -142,7 +142,7 @@ fn typed_query_brings_up_its_tab_unless_one_was_chosen() {
     };
     assert_eq!(pane_after_get(73, |world| world), Pane::Queries);
     assert_eq!(pane_after_get(73, |world| world.with_pane(Pane::Nodes).after(Action::Back)), Pane::Queries);
-    assert_eq!(pane_after_get(73, |world| world.after(Action::ShowView(1))), Pane::Peers);
+    assert_eq!(pane_after_get(73, |world| world.after(Action::ShowView(View::Pane(Pane::Peers)))), Pane::Peers);
     assert_eq!(pane_after_get(147, |world| world), Pane::Peers);
 }
 

@@ -103,7 +103,7 @@ fn result_names_its_peers_and_never_cuts_their_ids() {
     assert_shows(&printed, &first);
     assert_hides(&printed, "carol");
 
-    let map = tall(&world.after(Action::ShowView(5))).pane_text(Pane::Nodes);
+    let map = tall(&world.after(Action::ShowView(View::Pane(Pane::Nodes)))).pane_text(Pane::Nodes);
     assert_shows(&map, &format!("{first} (carol)"));
 }
 
@@ -130,7 +130,7 @@ fn clean_exit_is_one_handover_and_no_error() {
     assert_shows(&frame.pane_text(Pane::Buckets), "left.");
     assert_eq!(world.state.notices.last().map(|notice| notice.kind.tone()), Some(Tone::Success));
 
-    let map = tall(&world.after(Action::ShowView(5)));
+    let map = tall(&world.after(Action::ShowView(View::Pane(Pane::Nodes))));
     assert_shows(&map.text(), "× left");
     assert_eq!(map.leaf_mark("user1"), "×");
 }
