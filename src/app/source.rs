@@ -43,7 +43,8 @@ pub enum EventSource {
 impl EventSource {
     /// Returns the source for a path at which another process publishes its events: a socket or a file.
     pub fn from_path(path: PathBuf) -> Self {
-        let is_socket = is_socket(&path) || !path.exists() && !remote::other_instances(&path).is_empty();
+        let has_only_other_instances = !path.exists() && !remote::other_instances(&path).is_empty();
+        let is_socket = is_socket(&path) || has_only_other_instances;
         if is_socket { Self::Remote(AttachTarget::Socket(path)) } else { Self::LiveRecording(path) }
     }
 

@@ -86,7 +86,8 @@ impl Arguments {
     /// applies to demo networks.
     pub(super) fn read_shebang(&self) -> Result<Shebang, clap::Error> {
         let Some(script) = self.script() else { return Ok(Shebang::default()) };
-        let has_network = self.demo.is_requested || self.options.has_network_options() && !self.demo.is_any_set();
+        let has_real_network = self.options.has_network_options() && !self.demo.is_any_set();
+        let has_network = self.demo.is_requested || has_real_network;
         match self.subcommand {
             Some(Subcommands::Run(_)) if self.demo.ids.is_some() => {
                 // Chosen IDs exist only in a demo without ports, so they replace any other network.

@@ -48,7 +48,8 @@ impl Ui {
     }
 
     fn has_script_focus(&self) -> bool {
-        self.focus() == Focus::Prompt || self.is_guessing() && self.script().is_some_and(Script::is_guessing)
+        let is_in_script_guess = self.is_guessing() && self.script().is_some_and(Script::is_guessing);
+        self.focus() == Focus::Prompt || is_in_script_guess
     }
 
     pub fn review_position(&self) -> ReviewPosition {

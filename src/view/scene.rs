@@ -95,7 +95,8 @@ impl<'a> Scene<'a> {
     /// Returns whether a demo node has stopped since `query` began, even if it has been restarted.
     pub(super) fn has_stopped_since(&self, peer: &PeerId, query: &Query) -> bool {
         let was_gone = self.state.peers.get(peer).is_some_and(|peer| peer.gone_at > Some(query.started));
-        self.is_stopped(peer) || self.demo.exists() && was_gone
+        let was_stopped = self.demo.exists() && was_gone;
+        self.is_stopped(peer) || was_stopped
     }
 
     /// Returns `hint`, a text about keyboard shortcuts. On an exported web page, where the shortcuts do not work,

@@ -352,9 +352,9 @@ impl Replayable for ReplayModel {
             Event::Caption(caption) => {
                 let current = &self.demo.caption;
                 // The closing caption has the same number as the last command, which may be a question or a slide.
-                let has_advanced = !caption.is_same_cue(current)
-                    || current.quiz.is_some() && caption.quiz.is_none()
-                    || current.slide && !caption.slide;
+                let has_quiz_ended = current.quiz.is_some() && caption.quiz.is_none();
+                let has_slide_ended = current.slide && !caption.slide;
+                let has_advanced = !caption.is_same_cue(current) || has_quiz_ended || has_slide_ended;
                 !self.has_command_since_caption && !current.is_empty() && has_advanced
             }
             _ => false,

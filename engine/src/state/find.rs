@@ -47,7 +47,8 @@ pub fn resolve_peer_name(state: &State, demo: &DemoNetwork, name: &str) -> NameM
         return NameMatch::One(peer);
     }
     // Where numbers are IDs, one must not select the node whose peer ID happens to end in it.
-    if name.len() < MIN_PEER_SUFFIX_LEN || demo.ids.is_some() && is_number(name) {
+    let is_short_id = demo.ids.is_some() && is_number(name);
+    if name.len() < MIN_PEER_SUFFIX_LEN || is_short_id {
         return find_claims(state, name);
     }
 

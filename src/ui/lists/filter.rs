@@ -44,15 +44,20 @@ impl<'a> Filter<'a> {
 
     pub(crate) fn matches_peer(&self, peer: &Peer) -> bool {
         let mut sources = peer.sources.iter().flat_map(|via| [via.word(), source_label(*via)]);
+        let matches_decimal_id = self.demo.has_decimal_ids && self.matches_text(&self.demo.shown_name(&peer.id));
         self.matches_text(&peer.base58_id)
-            || self.demo.has_decimal_ids && self.matches_text(&self.demo.shown_name(&peer.id))
+            || matches_decimal_id
             || self.demo.name(&peer.id).iter().chain(&peer.name).chain(&peer.agent).any(|text| self.matches_text(text))
-            || self.matches_text(peer.status.word())
-            || peer.status == PeerStatus::Unreachable && self.matches_text("unreachable")
-            || peer.has_left() && self.matches_text("left")
+            || self.matches_status_of(peer)
             || sources.any(|label| label.eq_ignore_ascii_case(self.pattern))
             || self.matches_address_of(peer)
             || self.node == Some(peer.id)
+    }
+
+    fn matches_status_of(&self, peer: &Peer) -> bool {
+        let matches_unreachable = peer.status == PeerStatus::Unreachable && self.matches_text("unreachable");
+        let matches_left = peer.has_left() && self.matches_text("left");
+        self.matches_text(peer.status.word()) || matches_unreachable || matches_left
     }
 
     fn matches_address_of(&self, peer: &Peer) -> bool {
@@ -60,9 +65,11 @@ impl<'a> Filter<'a> {
             let short = format_short_address(address);
             // Skip the short form of a demo node's `/memory/N` address. The list does not show it, and N is not the
             // node's number.
-            !short.contains("memory") && self.matches_text(&short)
-                || short.strip_prefix("127.0.0.1").is_some_and(|port| self.matches_text(&format!("localhost{port}")))
-                || self.pattern.contains('/') && self.matches_text(&address.to_string())
+            let matches_short = !short.contains("memory") && self.matches_text(&short);
+            let matches_localhost =
+                short.strip_prefix("127.0.0.1").is_some_and(|port| self.matches_text(&format!("localhost{port}")));
+            let matches_multiaddr = self.pattern.contains('/') && self.matches_text(&address.to_string());
+            matches_short || matches_localhost || matches_multiaddr
         })
     }
 
@@ -106,6 +113,7 @@ impl<'a> Filter<'a> {
     pub(super) fn matches_name(&self, peer: &PeerId) -> bool {
         *self.peer_matches.borrow_mut().entry(*peer).or_insert_with(|| {
             let id = if self.pattern.len() < MIN_WHOLE_ID_PATTERN { short_id(peer) } else { peer.to_base58() };
+            let matches_you = *peer == self.state.session.peer && self.pattern == "you";
             self.matches_text(&id)
                 || self.node == Some(*peer)
                 || self
@@ -113,7 +121,7 @@ impl<'a> Filter<'a> {
                     .label(peer)
                     .is_some_and(|name| self.matches_text(&name) || self.matches_text(&self.demo.shown_name(peer)))
                 || self.state.claimed_name(self.demo, peer).is_some_and(|name| self.matches_text(name))
-                || *peer == self.state.session.peer && self.pattern == "you"
+                || matches_you
         })
     }
 

@@ -417,7 +417,8 @@ impl Script {
                 SessionCommand::Record { .. } | SessionCommand::Theme { .. } | SessionCommand::Mouse { .. }
             )
         );
-        if !self.is_built_in() || needs_caption || is_setting && !self.is_tour() {
+        let is_setting_in_lesson = is_setting && !self.is_tour();
+        if !self.is_built_in() || needs_caption || is_setting_in_lesson {
             match self.phase {
                 Phase::Suspended(_) | Phase::Derailed => {}
                 _ => self.phase = Phase::Exploring(detour),
@@ -528,7 +529,9 @@ impl Script {
     /// Returns whether a typed command is the suggested one. The tour and the lessons also accept other spellings.
     pub(in crate::ui) fn is_suggestion(&self, line: &str, command: &Command) -> bool {
         let Some(suggested) = self.suggested_command() else { return false };
-        suggested == line || self.is_built_in() && self.current_cue().and_then(Cue::command).as_ref() == Some(command)
+        let is_other_spelling =
+            self.is_built_in() && self.current_cue().and_then(Cue::command).as_ref() == Some(command);
+        suggested == line || is_other_spelling
     }
 
     /// Resumes the script after the user's own commands, or offers to start over if they caused a deviation.
@@ -949,7 +952,8 @@ impl Script {
         // After a switch to another node, `state` lacks the outcome, so a command with expectations must be repeated.
         // The exception is `be` itself, for which a missing outcome means that the switch succeeded.
         let is_switch = matches!(ended.command, Some(Command::Demo(DemoCommand::Be { .. })));
-        if ended.should_repeat || outcome.is_none() && !expectations.is_empty() && !is_switch {
+        let lacks_outcome = outcome.is_none() && !expectations.is_empty() && !is_switch;
+        if ended.should_repeat || lacks_outcome {
             self.cue_index = ended.cue_index;
             REPEAT_FEEDBACK.clone_into(&mut self.feedback);
         } else if outcome.is_some_and(is_unexpected) {

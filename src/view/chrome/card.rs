@@ -150,7 +150,8 @@ fn markup_style(span: &CaptionSpan, theme: &Theme) -> Style {
     if span.emphasis {
         style = style.add_modifier(Modifier::ITALIC);
     }
-    if span.link.is_some() || span.code && !theme.has_color {
+    let is_uncolored_code = span.code && !theme.has_color;
+    if span.link.is_some() || is_uncolored_code {
         style = style.add_modifier(Modifier::UNDERLINED);
     }
     style

@@ -22,7 +22,7 @@ pub(super) mod status;
 mod tree;
 
 use ratatui::{
-    layout::Rect,
+    layout::{Rect, Size},
     text::{Line, Span},
 };
 
@@ -62,8 +62,7 @@ const MAX_SENTENCE_LINES: u16 = 4;
 const MIN_SPACIOUS_HEIGHT: u16 = 15;
 /// The lines of a diagram that show no peer: the titles, this node, the divider and the key.
 const LINES_WITHOUT_PEERS: u16 = 4;
-/// At this height or more, a crowded diagram keeps its titles unless their line is all that it lacks to reach its
-/// [`essential_height`]. A shorter diagram drops them even if it lacks more lines.
+/// Below this height, a diagram that lacks room for its essential peers always drops its column titles.
 const MIN_HEIGHT_TO_KEEP_TITLES: u16 = 9;
 /// The lines that a guess needs in addition to its choices: the titles and the key.
 const LINES_BESIDE_CHOICES: u16 = 2;
@@ -77,12 +76,18 @@ pub(crate) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene, query: &Query
     let area = padded(area);
     let sentences = fit_sentences(scene, query, lookup, area, canvas.layout.puts_peers_first(scene));
     let (_, rest) = split_top(area, to_u16(sentences.len()));
-    let shows_closest = |area: Rect| Diagram::new(scene, query, lookup, area.as_size()).shows_all_closest();
-    let needs_room =
-        || canvas.layout.picture.is_some() || scene.spotlight.is_some() && !shows_closest(rest) && shows_closest(area);
-    let is_told_elsewhere = scene.hides.narration || is_described_by_caption(scene, query) && needs_room();
-    let area = if is_told_elsewhere { area } else { canvas.write_above(area, sentences) };
+    let is_left_to_caption = is_described_by_caption(scene, query)
+        && (canvas.layout.picture.is_some() || narration_displaces_closest(scene, query, lookup, area, rest));
+    let area = if scene.hides.narration || is_left_to_caption { area } else { canvas.write_above(area, sentences) };
     draw_diagram(canvas, area, scene, query)
+}
+
+/// Returns whether a script's diagram shows all of the closest peers in the `whole` area, but not in the `rest` that
+/// the narration leaves.
+fn narration_displaces_closest(scene: &Scene, query: &Query, lookup: &Lookup, whole: Rect, rest: Rect) -> bool {
+    scene.spotlight.is_some()
+        && !Diagram::new(scene, query, lookup, rest.as_size()).shows_all_closest()
+        && Diagram::new(scene, query, lookup, whole.as_size()).shows_all_closest()
 }
 
 /// Returns whether a script's caption and the diagram make the narration redundant.
@@ -100,18 +105,36 @@ pub(crate) fn draw_diagram(canvas: &mut Canvas, area: Rect, scene: &Scene, query
     let essential = if canvas.layout.puts_peers_first(scene) { essential_height(scene, query, lookup) } else { 0 };
     canvas.lacks_rows = essential > area.height + 1;
 
-    let with_titles = Diagram::new(scene, query, lookup, area.as_size());
-    let without_titles = || Diagram::without_titles(scene, query, lookup, area.as_size());
-    let hides_essential = area.height < essential && (area.height < MIN_HEIGHT_TO_KEEP_TITLES || !canvas.lacks_rows);
+    let size = area.as_size();
     let is_described = canvas.layout.arrangement == Arrangement::CaptionColumn && query.finished.is_some();
-    let hides_closest = is_described && !with_titles.shows_all_closest() && without_titles().shows_all_closest();
-    let has_titles = !(hides_essential || hides_closest);
+    let hides_closest = is_described && titles_displace_closest(scene, query, lookup, size);
+    let has_titles = has_room_for_titles(area.height, essential) && !hides_closest;
 
-    let diagram = if has_titles { with_titles } else { without_titles() };
+    let diagram = if has_titles {
+        Diagram::new(scene, query, lookup, size)
+    } else {
+        Diagram::without_titles(scene, query, lookup, size)
+    };
     let (titles, body) = split_top(area, has_titles.into());
     diagram.draw_titles(canvas, titles);
     diagram.draw_rows(canvas, body);
     diagram.legend()
+}
+
+/// Returns whether a diagram of this `height` can spare a line for its column titles.
+fn has_room_for_titles(height: u16, essential_height: u16) -> bool {
+    match essential_height.saturating_sub(height) {
+        0 => true,
+        1 => false,
+        // One more line would not make the essential peers fit.
+        _ => height >= MIN_HEIGHT_TO_KEEP_TITLES,
+    }
+}
+
+/// Returns whether the diagram shows all of the closest peers only if it drops its column titles.
+fn titles_displace_closest(scene: &Scene, query: &Query, lookup: &Lookup, size: Size) -> bool {
+    !Diagram::new(scene, query, lookup, size).shows_all_closest()
+        && Diagram::without_titles(scene, query, lookup, size).shows_all_closest()
 }
 
 /// Returns the height that a lookup needs to show its sentences and all of its peers.

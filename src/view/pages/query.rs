@@ -66,7 +66,8 @@ pub(crate) fn draw(canvas: &mut Canvas, frame: Rect, inside: Rect, scene: &Scene
     };
     query_status::animate_if_running(canvas, scene, query);
     // The details would give away a guess, or the answer to a quiz.
-    if ui.is_guessing() || scene.hides.details || scene.hides.next_step && query.finished.is_none() {
+    let has_hidden_step = scene.hides.next_step && query.finished.is_none();
+    if ui.is_guessing() || scene.hides.details || has_hidden_step {
         let legend = lookup::draw(canvas, inside, scene, query);
         return frame::draw_legend(canvas, frame, scene, &legend, Overflow::default());
     }

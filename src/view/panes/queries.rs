@@ -41,6 +41,7 @@ use kadscope_engine::{dht::Kind, format::pluralize, state::Query};
 
 /// The minimum height at which the pane shows a row of recent activity charts at the top, even when not zoomed.
 const MIN_HEIGHT_FOR_CHARTS: u16 = 48;
+const MIN_ZOOMED_HEIGHT_FOR_CHARTS: u16 = 24;
 /// The minimum height at which a plain divider is drawn below the lists. In a shorter area, the divider is drawn only
 /// if it carries a count of hidden rows, such as `3 more done`.
 const MIN_HEIGHT_FOR_BARE_DIVIDER: u16 = 12;
@@ -115,8 +116,8 @@ fn view_name(scene: &Scene) -> Option<&'static str> {
 /// Draws everything inside the frame. Returns the legend, and whether queries are hidden.
 pub(crate) fn draw_contents(canvas: &mut Canvas, area: Rect, scene: &Scene) -> (Legend, Overflow) {
     let Scene { state, ui, .. } = *scene;
-    let has_charts =
-        !scene.hides.extras && (ui.is_zoomed() && area.height >= 24 || area.height >= MIN_HEIGHT_FOR_CHARTS);
+    let min_height = if ui.is_zoomed() { MIN_ZOOMED_HEIGHT_FOR_CHARTS } else { MIN_HEIGHT_FOR_CHARTS };
+    let has_charts = !scene.hides.extras && area.height >= min_height;
     let (charts, area) = split_top(area, has_charts.into());
     if has_charts {
         pulse::draw(canvas, charts, scene);
@@ -164,7 +165,8 @@ fn draw_lists(canvas: &mut Canvas, area: Rect, scene: &Scene, followed: Option<&
     }
     notes.retain(|note| !note.is_empty() && !is_narrated(scene));
     let omits_bare_divider = area.height < MIN_HEIGHT_FOR_BARE_DIVIDER || canvas.layout.picture.is_some();
-    if rest.height == area.height || omits_bare_divider && notes.is_empty() || !heights.has_room_for_divider {
+    let is_unneeded = omits_bare_divider && notes.is_empty();
+    if rest.height == area.height || is_unneeded || !heights.has_room_for_divider {
         return rest;
     }
 

@@ -124,10 +124,8 @@ pub(crate) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene) {
 /// Returns whether the pane has an explanation of a record below the list. During a presentation or a script, the
 /// explanation appears only if the user has selected a record.
 fn has_detail(scene: &Scene, inside: Rect) -> bool {
-    let ui = scene.ui;
-    inside.height >= MIN_HEIGHT_FOR_DETAIL
-        && !scene.hides.details
-        && (!scene.hides.extras || frame::has_focus(scene, Pane::Records) && ui.selected_row(Pane::Records).is_some())
+    let is_record_selected = frame::has_focus(scene, Pane::Records) && scene.ui.selected_row(Pane::Records).is_some();
+    inside.height >= MIN_HEIGHT_FOR_DETAIL && !scene.hides.details && (!scene.hides.extras || is_record_selected)
 }
 
 /// Draws the store of the node in `scene` within the frame of a page. Also sets how far the page can be scrolled.

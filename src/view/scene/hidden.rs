@@ -60,7 +60,8 @@ impl Hidden {
         let has_caption = script.is_some() || !demo.caption.is_empty();
         let has_spotlight = ui.spotlight(state).is_some();
         let has_audience = ui.is_presenting();
-        let next_step = ui.hides_next_step() || ui.playback().is_some() && demo.caption.guess;
+        let is_replayed_guess = ui.playback().is_some() && demo.caption.guess;
+        let next_step = ui.hides_next_step() || is_replayed_guess;
         Self {
             k: quiz == Some(K),
             network_size: quiz == Some(Nodes),

@@ -30,7 +30,7 @@ pub(crate) fn replace(buffer: &mut Buffer, charset: Charset) {
 fn is_in_word(buffer: &Buffer, at: usize) -> bool {
     let is_letter =
         |at: usize| buffer.content.get(at).is_some_and(|cell| cell.symbol().starts_with(char::is_alphabetic));
-    is_letter(at) && (is_letter(at + 1) || at > 0 && is_letter(at - 1))
+    is_letter(at) && (is_letter(at + 1) || at.checked_sub(1).is_some_and(is_letter))
 }
 
 /// Returns the ASCII replacement for a line or symbol that the views draw, or `None` for any other character.

@@ -215,7 +215,8 @@ impl From<bool> for Emphasis {
 }
 
 fn is_framed(canvas: &Canvas, area: Rect) -> bool {
-    area.height >= MIN_FRAMED_HEIGHT || area.height >= 2 && canvas.layout.frames_everything()
+    let min_height = if canvas.layout.frames_everything() { 2 } else { MIN_FRAMED_HEIGHT };
+    area.height >= min_height
 }
 
 /// Draws a frame with a title, unless the window is too small for one, and returns the area inside.

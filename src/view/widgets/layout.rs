@@ -78,7 +78,8 @@ impl Layout {
     /// Returns whether rows are so scarce that a lookup's narration and column titles should be cut to show more of its
     /// peers.
     pub(crate) fn puts_peers_first(self, scene: &Scene) -> bool {
-        self.has_columns() || self.has_tabs() && !scene.ui.is_presenting()
+        let is_small_explorer = self.has_tabs() && !scene.ui.is_presenting();
+        self.has_columns() || is_small_explorer
     }
 }
 

@@ -269,7 +269,8 @@ impl<'a> ArgumentReader<'a> {
                 self.words.next();
                 return Ok(Newcomers::Id(id));
             }
-            if id.is_some() || word.raw.len() > 1 && word.raw.starts_with('0') {
+            let has_leading_zero = word.raw.len() > 1 && word.raw.starts_with('0');
+            if id.is_some() || has_leading_zero {
                 return Err(self.invalid(&word, names::id_advice(ids)));
             }
             self.interpretation = ids.parse(word.raw).map(Interpretation::NodeCount);

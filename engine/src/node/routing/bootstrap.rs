@@ -15,7 +15,8 @@ use crate::{
 pub(in crate::node) fn on_finished(ctx: &mut Context) {
     let refills_table = ctx.config.policy.refills_table;
     ctx.kademlia_mut().may_bootstrap = refills_table;
-    if !refills_table || ctx.config.policy.skips_second_bootstrap && table::len(ctx) >= MAX_K {
+    let knows_enough_peers = ctx.config.policy.skips_second_bootstrap && table::len(ctx) >= MAX_K;
+    if !refills_table || knows_enough_peers {
         ctx.kademlia_mut().suppress_bootstrap();
     }
 }

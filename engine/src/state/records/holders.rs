@@ -246,8 +246,10 @@ impl State {
         let peer = self.peers.get(id);
         let expired_at = sighting.expires_at.filter(|time| *time <= now);
         // A demo node republishes without a report while another node is selected.
-        let may_be_renewed = log.received_at > Some(at)
-            || at < self.selected_at && self.records.schedule.next_republish(&self.session, at) <= self.selected_at;
+        let was_due_unobserved =
+            at < self.selected_at && self.records.schedule.next_republish(&self.session, at) <= self.selected_at;
+        let may_be_renewed = log.received_at > Some(at) || was_due_unobserved;
+        let may_have_expired = sighting.expires_at.is_none() && now.since(at) > self.session.record_ttl;
         let (holding, note) = match (peer, expired_at) {
             (Some(peer), _) if peer.has_left() => (Holding::Gone, "has left"),
             (Some(peer), _) if peer.is_gone() => {
@@ -257,9 +259,7 @@ impl State {
             }
             (Some(peer), _) if peer.gone_at > Some(at) => (Holding::Unchecked, "not checked since it was away"),
             (_, Some(time)) if !may_be_renewed => (Holding::Expired(time), "its copy has expired"),
-            _ if expired_at.is_some() || sighting.expires_at.is_none() && now.since(at) > self.session.record_ttl => {
-                (Holding::Unchecked, "not checked lately")
-            }
+            _ if expired_at.is_some() || may_have_expired => (Holding::Unchecked, "not checked lately"),
             _ => return seen,
         };
         NodeHolding::new(holding, note)

@@ -150,6 +150,7 @@ impl<'a> Diagram<'a> {
             statuses.map(words).map(text::width).fold(MIN_RESULT_WIDTH, usize::max)
         };
         let has_demo_names = demo.exists() && demo.guests.iter().len() == 0;
+        let shows_equations = state.short_ids().is_some() && size.width >= MIN_WIDTH_FOR_EQUATIONS;
         let needs = Needs {
             hops: if hops == 1 && query.finished.is_some() { 0 } else { hops },
             name_width: if has_demo_names {
@@ -161,13 +162,7 @@ impl<'a> Diagram<'a> {
             result_width: widest(|status| &status.words),
             short_result_width: widest(Status::short_words),
             hash_groups,
-            essential_hash_groups: if guess.is_some()
-                || state.short_ids().is_some() && size.width >= MIN_WIDTH_FOR_EQUATIONS
-            {
-                hash_groups
-            } else {
-                0
-            },
+            essential_hash_groups: if guess.is_some() || shows_equations { hash_groups } else { 0 },
             has_values: !query.values.is_empty(),
             has_ranks: titles == Titles::Shown && ui.top_page().is_some() && shown().any(|row| row.rank.is_some()),
             has_chains: state.session.disjoint_paths && hops > 1,
@@ -244,8 +239,8 @@ impl<'a> Diagram<'a> {
         };
         // Use the short title if the hash column is narrow, or if a tree without names follows, because that tree's
         // title starts right after the hash column.
-        let is_narrow = layout.hash.len() / GROUP_WIDTH <= hashes::MIN_GROUPS
-            || !has_short_ids && layout.tree.is_some_and(|tree| !tree.has_names());
+        let precedes_unnamed_tree = !has_short_ids && layout.tree.is_some_and(|tree| !tree.has_names());
+        let is_narrow = layout.hash.len() / GROUP_WIDTH <= hashes::MIN_GROUPS || precedes_unnamed_tree;
         pen.left(&layout.hash, hash_titles[usize::from(is_narrow)], style);
         pen.left(&layout.name, "  peer", style);
         for (x, title) in layout.tree.iter().flat_map(|tree| tree.titles()) {

@@ -71,7 +71,10 @@ pub(super) fn fold(
 /// incomplete guess, because those are not sorted by distance.
 fn own_line(entries: &[Entry], own: Distance) -> usize {
     let is_closer = |entry: &Entry| match entry {
-        Entry::Peer(row) => row.distance < own || row.is_below_divider && row.importance == Importance::Choice,
+        Entry::Peer(row) => {
+            let is_unsorted_choice = row.is_below_divider && row.importance == Importance::Choice;
+            row.distance < own || is_unsorted_choice
+        }
         Entry::Folded(fold) => fold.distance < own,
         _ => false,
     };
@@ -94,7 +97,8 @@ fn choose(rows: &[PeerRow], room: usize) -> Vec<bool> {
     for (folded_count, index) in order.into_iter().enumerate() {
         let row = &rows[index];
         let fits = rows.len() - folded_count + folded_sides.len() <= room;
-        if fits && row.importance > Importance::Idle || row.importance == Importance::Choice {
+        let has_folded_enough = fits && row.importance > Importance::Idle;
+        if has_folded_enough || row.importance == Importance::Choice {
             break;
         }
         folded_sides.insert(row.is_below_divider);

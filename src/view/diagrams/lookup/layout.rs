@@ -154,7 +154,8 @@ impl Layout {
 
         let mut tree = has_tree.then_some(named.unwrap_or(compact));
         let has_bars = needs.has_times && budget.0 >= MIN_BARS_WIDTH + TIME_WIDTH;
-        let time = budget.take(has_bars || needs.has_times && (needs.has_ranks || !has_tree), TIME_WIDTH);
+        let wants_time = needs.has_times && (needs.has_ranks || !has_tree);
+        let time = budget.take(has_bars || wants_time, TIME_WIDTH);
         let bars = budget.take(has_bars, budget.0);
         budget.0 -= tree.as_mut().map_or(0, |tree| tree.widen(budget.0));
         let gap = budget.take_up_to(MAX_GAP, 1);

@@ -298,7 +298,8 @@ fn recipients_phrase(scene: &Scene, query: &Query, lookup: &Lookup, count: usize
         return format_peer_count(count);
     }
     match lookup.closest_responders().count() {
-        total if total < count || total < lookup.num_results && total == count => format_peer_count(count),
+        total if total < count => format_peer_count(count),
+        total if total == count && total < lookup.num_results => format_peer_count(count),
         total if total == count => final_peers(lookup),
         _ => format!("{count} of {}", final_peers(lookup)),
     }

@@ -327,7 +327,8 @@ impl<'a> TreeBuilder<'a> {
         let mut last = None;
         for (count, (distance, peer)) in candidates.enumerate() {
             let is_past_closest = last > self.tree.closest.last().copied();
-            if count == MAX_LISTED_NODES || count >= MIN_LISTED_NODES && is_past_closest {
+            let has_listed_enough = count >= MIN_LISTED_NODES && is_past_closest;
+            if count == MAX_LISTED_NODES || has_listed_enough {
                 self.tree.listed_until = last;
                 return;
             }
@@ -394,7 +395,8 @@ impl<'a> TreeBuilder<'a> {
 }
 
 fn is_left_out(peer: &Peer) -> bool {
-    peer.is_hidden() || peer.is_in_other_dht() && !peer.is_in_table
+    let is_outsider = peer.is_in_other_dht() && !peer.is_in_table;
+    peer.is_hidden() || is_outsider
 }
 
 /// Keeps a limited number of the closest peers among those passed to [`Self::offer`].

@@ -108,9 +108,11 @@ impl<'a> Copies<'a> {
     /// Returns whether a node counts as a holder in the answer and the bracket. If no copy was seen, the peers that
     /// were sent an announcement count instead.
     fn has_copy(&self, peer: &PeerId) -> bool {
-        self.holdings.get(peer).is_some_and(|holding| {
-            *holding == Holding::Copy || *holding == Holding::Sent && self.evidence == Evidence::Sent
-        })
+        match self.holdings.get(peer) {
+            Some(Holding::Copy) => true,
+            Some(Holding::Sent) => self.evidence == Evidence::Sent,
+            _ => false,
+        }
     }
 
     /// Returns the providers to mark on the map: those that are active, and those that are gone. The caller marks a

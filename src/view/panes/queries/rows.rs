@@ -94,5 +94,6 @@ impl<'a> VisibleQueries<'a> {
 
 /// Returns whether the node started a query by itself.
 pub(super) fn is_background(query: &Query) -> bool {
-    query.is_upkeep || query.cause == Cause::Automatic && query.kind.is_automatic()
+    let is_kad_job = query.cause == Cause::Automatic && query.kind.is_automatic();
+    query.is_upkeep || is_kad_job
 }

@@ -120,7 +120,8 @@ fn describe_choice(scene: &Scene, record: &RecordEntry) -> Option<String> {
     let query = scene.state.queries.iter().find(|query| query.key == record.identity.key && !query.is_upkeep)?;
     let chosen = query.chosen.as_ref().or_else(|| query.copies.as_ref()?.chosen.as_ref())?;
     let is_held = record.value.as_deref().map_or(chosen.value.len() == record.size, |own| own == chosen.value);
-    if record.identity.provider().is_some() || !is_held && query.finished < record.changed_at {
+    let was_replaced_since = !is_held && query.finished < record.changed_at;
+    if record.identity.provider().is_some() || was_replaced_since {
         return None;
     }
     let label = match chosen.criterion {

@@ -47,10 +47,15 @@ impl ArgumentReader<'_> {
         }
     }
 
+    /// Returns whether `text` is a number in a network whose IDs are numbers.
+    fn is_short_id(&self, text: &str) -> bool {
+        self.context.ids.is_some() && is_number(text)
+    }
+
     /// Parses the target of a lookup, which is a peer or any kind of key.
     pub(in crate::command) fn key_or_peer(&mut self) -> Result<Key, ParseError> {
         let word = self.next_word("key or peer")?;
-        if !word.is_bare() || word.raw.starts_with("0x") || self.context.ids.is_some() && is_number(word.raw) {
+        if !word.is_bare() || word.raw.starts_with("0x") || self.is_short_id(word.raw) {
             return self.literal_key(&word);
         }
         if let Some(name) = parse_name(&word) {
@@ -128,9 +133,7 @@ impl ArgumentReader<'_> {
             }
             NameMatch::Many(count) => Err(self.error(&word, ambiguous_suffix_message(text, count))),
             NameMatch::Claimed(peers) => Err(self.claimed_name(&word, &peers)),
-            NameMatch::None
-                if is_cut_off_id(text) || self.context.ids.is_some() && is_number(strip_id_prefix(text)) =>
-            {
+            NameMatch::None if is_cut_off_id(text) || self.is_short_id(strip_id_prefix(text)) => {
                 Err(self.unknown_peer(&word))
             }
             NameMatch::None => Err(self.error(&word, invalid_address_message(text, "is neither a known peer nor"))),

@@ -318,7 +318,8 @@ impl State {
     /// Returns whether a peer's implementation is known to discard the announcement of a query.
     pub fn ignores_announcement(&self, query: &Query, peer: &PeerId) -> bool {
         let quirks = self.peers.quirks(peer);
-        !quirks.stores_providers_for(query.key.bytes()) || query.outcome.is_unused && quirks.provides_by_hash()
+        let cannot_use_it = query.outcome.is_unused && quirks.provides_by_hash();
+        !quirks.stores_providers_for(query.key.bytes()) || cannot_use_it
     }
 
     fn can_expire(&self, holder: &PeerId, publisher: Option<PeerId>) -> bool {

@@ -30,7 +30,8 @@ pub(super) fn draw(drawing: &mut Drawing, grid: &Grid, tops: &[usize]) {
 
             // The key and empty levels are places in the keyspace rather than nodes, so their stems are dashed.
             let is_key = grid.columns[side.start].shape == Shape::Center && grid.tree.is_around_key();
-            let is_place = is_key || side.len() == 1 && grid.columns[side.start].shape == Shape::Empty;
+            let is_empty_level = side.len() == 1 && grid.columns[side.start].shape == Shape::Empty;
+            let is_place = is_key || is_empty_level;
             for stem_y in y + 1..end_y {
                 drawing.put(end_x, stem_y, Span::styled(if is_place { "╎" } else { "│" }, style));
             }

@@ -107,7 +107,8 @@ fn format_count(grid: &Grid, index: usize) -> String {
     let fits = |index: usize, margin: usize| with_unit(index).len() + margin <= grid.spans[index].len();
     // Require a spare cell: columns are only one blank apart, so labels that fill them would read as one phrase.
     let all_fit = grid.piles().all(|pile| fits(pile, 1));
-    if count > 1 && (all_fit || grid.piles().next() == Some(index) && fits(index, 0)) {
+    let fits_as_first = grid.piles().next() == Some(index) && fits(index, 0);
+    if count > 1 && (all_fit || fits_as_first) {
         with_unit(index)
     } else if count.to_string().len() <= grid.spans[index].len() {
         count.to_string()

@@ -200,7 +200,8 @@ fn heights_follow_one_scale_and_no_pile_is_blank() {
             if column.rows_of_marks(tree, grid.spans[index].len()).is_none() {
                 let expected = grid.scale.rows(column.count);
                 let has_only_text = texts.iter().all(|(_, text)| !text.contains(is_mass));
-                let is_to_scale = height.abs_diff(expected) <= 1 || has_only_text && height > expected;
+                let is_raised_by_text = has_only_text && height > expected;
+                let is_to_scale = height.abs_diff(expected) <= 1 || is_raised_by_text;
                 assert!(is_to_scale, "seed {seed}: {} nodes are {height} rows high", column.count);
             }
         }
