@@ -120,6 +120,15 @@ mod tests {
     }
 
     #[test]
+    fn alt_works_if_esc_and_the_key_are_read_separately() {
+        for code in [KeyCode::Char('b'), KeyCode::Char('5'), KeyCode::Backspace] {
+            let mut next_event = Some(Event::Key(code.into()));
+            assert_eq!(read_after_escape(|| next_event.take()), [Event::Key(KeyEvent::new(code, KeyModifiers::ALT))]);
+        }
+        assert_eq!(read_after_escape(|| None), [Event::Key(KeyCode::Esc.into())]);
+    }
+
+    #[test]
     fn text_after_esc_is_kept() {
         for text in ["", "get a", "[", "[1", "Oslo", "12 A"] {
             assert_eq!(read(text), typed(text), "{text}");

@@ -99,22 +99,6 @@ async fn node_selectors_never_pick_sybils() {
     network.assert_succeeds("sybils off", "no sybil is running").await;
 }
 
-/// With disjoint paths, libp2p-kad sends the value to the closest peers of each path, but ends the query after the
-/// first k acknowledgments.
-#[tokio::test(flavor = "multi_thread")]
-async fn value_in_transit_to_honest_nodes_is_not_reported_as_lost() {
-    let node_config = node::Config { k: 4, disjoint_paths: true, ..default_node_config() };
-    let mut network = NodeHarness::start_demo_with_config(demo::Config::new(1_000, 1, node_config)).await;
-    network.assert_succeeds("sybils key1x0 8", "started").await;
-
-    let (_, result) = network.run("put key1x0 v").await;
-
-    assert_contains(&result, "sybil");
-    if result.contains("not responded") {
-        assert_not_contains(&result, "no other node");
-    }
-}
-
 #[tokio::test(flavor = "multi_thread")]
 async fn churn_does_not_stop_sybils() {
     let mut network = start_network(4).await;

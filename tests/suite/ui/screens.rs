@@ -7,6 +7,7 @@ mod details;
 mod expiry;
 mod first_screens;
 mod habits;
+mod help;
 mod ids;
 mod incoming;
 mod layout;

@@ -215,7 +215,7 @@ fn right_and_middle_clicks_say_how_to_paste() {
 }
 
 #[test]
-fn alt_works_if_esc_and_the_key_are_read_separately() {
+fn key_directly_after_esc_counts_as_alt() {
     // crossterm reads these as one Esc, just as it does an escape character that was written alone.
     const ALT: &str = "\x1b\x1b";
 

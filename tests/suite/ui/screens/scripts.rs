@@ -25,7 +25,7 @@ pub(super) fn worlds() -> Vec<NamedWorld> {
 }
 
 /// Returns a script that shows a figure before its `get`. Copies last 30 seconds.
-fn showing_figure(name: &str) -> World {
+pub(super) fn showing_figure(name: &str) -> World {
     let mut world = lookups::scored().at_prompt();
     let key = Key::new("greeting");
     world.state.session.record_ttl = Duration::from_secs(30);

@@ -231,3 +231,20 @@ fn verdict_counts_liars_and_sybils() {
         "closest k: 4 found, 4 of 4 queried peers responded. Of the 4 closest peers that responded, 2 are sybils",
     );
 }
+
+/// With disjoint paths, libp2p-kad sends the value to the closest peers of each path, but ends the query after the
+/// first k acknowledgments.
+#[test]
+fn value_in_transit_to_honest_nodes_is_not_reported_as_lost() {
+    let lying = LyingPeers { sybils: peer_ids(1..=4), liars: Vec::new() };
+    let truth = GroundTruth { holders: peer_ids([0]), lying: Some(lying.into()), ..GroundTruth::default() };
+    start_put()
+        .respond(RpcKind::FindNode, 1..=6)
+        .request(RpcKind::PutValue, 5..=6)
+        .respond(RpcKind::PutValue, 1..=4)
+        .apply(Event::Truth { query: QUERY_ID, truth })
+        .finish()
+        .assert_success(
+            "put k: acknowledged by 4 of 6 peers, 2 had not responded yet, but all 4 are sybils and discarded the record",
+        );
+}
