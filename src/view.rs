@@ -31,6 +31,8 @@
 //! | wide and short | any other | `Columns`: the lists and the console left, Queries right |
 //! | *small*: any other | any | `Tabs`: one pane at a time |
 //!
+//! `Picture` applies only to a live script, and only at the prompt or in a guess.
+//!
 //! These terms are used throughout:
 //!
 //! - A *page*, such as the help or the log, opens over the panes.
@@ -82,13 +84,13 @@ use widgets::{
     picture,
 };
 
-/// The height that the overlay may take below a page, even in a short window.
+/// The height that the overlay may take below a page or a single pane, even in a short window.
 const MIN_OVERLAY_HEIGHT: u16 = 7;
 /// The rows that a picture needs to show the peers that one step of a lookup queries.
 const MIN_PICTURE_HEIGHT: u16 = 10;
-/// The rows to reserve for a command's result. Most results fit.
+/// The height of a command's result that the map allows for when it chooses its layout. Most results fit.
 const LONG_NOTICE: u16 = 4;
-/// The rows to reserve for a command's result while a script shows a caption.
+/// Replaces `LONG_NOTICE` while a caption is shown.
 const LONG_NOTICE_BELOW_CAPTION: u16 = 2;
 
 /// Draws the whole screen.

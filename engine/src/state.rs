@@ -82,6 +82,8 @@ pub struct State {
     pub address_log: AddressLog,
     pub buckets: Buckets,
     /// The largest size that the routing table has reached, measured only while none of the user's queries is running.
+    /// A peer that only visited briefly is subtracted when it leaves.
+    ///
     /// Views base their layout on this rather than on the current size, so that the layout rarely changes.
     pub peak_table_size: usize,
     pub queries: Queries,
@@ -181,7 +183,8 @@ impl State {
         }
     }
 
-    /// Returns the ID space if the session uses short IDs, such as the 4-bit ID `0111`, or `None` for full-length IDs.
+    /// Returns the ID space if the IDs are short enough to calculate with by hand, such as the 4-bit ID `0111`. Returns
+    /// `None` for any width outside of [`IdSpace::BITS`].
     pub fn short_ids(&self) -> Option<IdSpace> {
         IdSpace::new(self.id_bits)
     }

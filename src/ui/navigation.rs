@@ -43,7 +43,7 @@ impl Focus {
 /// Whether the window shows one pane at a time, as tabs, and how the visible tab is picked.
 ///
 /// While this is `Automatic`, typing a query switches to the Queries tab. Once the user picks a tab, it becomes
-/// `Chosen`, and that tab stays visible.
+/// `Chosen`, and typing a query no longer switches tabs, except in a presentation.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 enum Tabs {
     /// The window shows all panes.

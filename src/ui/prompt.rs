@@ -40,7 +40,8 @@ pub struct RefusedLine {
 #[derive(Clone, Debug, Default)]
 pub struct Prompt {
     pub input: Input,
-    /// The line that was just refused, with its error. It is shown above the prompt until the next line is submitted.
+    /// The line that was just refused, with its error. It is shown above the prompt until the user moves on, for
+    /// example by submitting another line or pressing Esc.
     pub refused: Option<RefusedLine>,
     /// The refused lines in the history, which are not worth suggesting.
     invalid_lines: HashSet<String>,

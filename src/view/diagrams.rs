@@ -1,5 +1,4 @@
-//! The diagrams that panes, pages and saved figures share. This layer builds on `widgets`, and must not depend on the
-//! panes or pages that use it.
+//! The diagrams that panes, pages and saved figures share. Of the other layers, they may use only `widgets`.
 
 pub(super) mod lookup;
 pub(super) mod map;

@@ -80,7 +80,7 @@ pub struct ListOrders {
 }
 
 impl ListOrders {
-    /// Sorts `peers`, which must be passed in their default order, by status. When sorting by bucket or ping time,
+    /// Sorts `peers` by the chosen column. They must be passed in order of status. When sorting by bucket or ping time,
     /// peers that have none come last in both directions.
     pub(super) fn sort_peers(self, peers: &mut [&Peer], demo: &DemoNetwork) {
         match self.peers.column {

@@ -372,7 +372,8 @@ fn widest(scene: &Scene, peers: &[&Peer], format: fn(&Scene, &Peer) -> String) -
     peers.iter().map(|peer| text::width(&format(scene, peer))).fold(1, usize::max)
 }
 
-/// Returns the width of the peer column: that of a demo name such as `n12`, or of a short ID if any peer is external.
+/// Returns the width of the peer column: that of a demo name such as `n12`, or of the end of a peer ID outside a demo
+/// or if the demo has guests, which have no demo names.
 fn id_width(scene: &Scene) -> usize {
     if scene.demo.exists() && scene.demo.guests.iter().len() == 0 { demo_name_width(scene) } else { TAIL }
 }

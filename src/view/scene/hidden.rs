@@ -36,7 +36,7 @@ pub(crate) struct Hidden {
     /// The sentences about a query's progress and result.
     pub(crate) narration: bool,
     /// The sentences about the latest step of a running lookup, while the caption gives feedback on an answer. They are
-    /// hidden only if the diagram needs their rows.
+    /// hidden only if the picture replaces the other panes, or if the diagram needs their rows for the closest peers.
     pub(crate) step_narration: bool,
     /// The previous command's result above the prompt. It is hidden only in the `Picture` and `FullWidth` arrangements,
     /// which give its rows to the body.

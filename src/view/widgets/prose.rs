@@ -1,4 +1,4 @@
-//! Messages that mention commands. The commands are drawn in the accent color, or between backticks without color.
+//! Messages that mention commands. The commands are drawn in the accent color, or between backticks if color is off.
 
 use ratatui::{
     layout::Rect,

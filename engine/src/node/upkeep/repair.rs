@@ -1,7 +1,8 @@
 //! Decides whether this node's copy of a value yields to one that a lookup has found.
 //!
 //! A *rival* is a copy of another value that is not known to be older. An *update* is a rival that may have overwritten
-//! this node's value: its holder once had that value, or this node was away and has not replaced the rival itself.
+//! this node's value: its holder is a peer without versions that was seen with that value, or this node was away and
+//! has not replaced the rival itself.
 //!
 //! The first rule that applies decides:
 //!
@@ -15,8 +16,9 @@
 //!    the last value that has lost to its own, which peers without versions may still hold.
 //! 7. Otherwise, the value stays.
 //!
-//! Rules 3 to 6 do not count holders that have merely followed a majority, and are postponed while any holder has not
-//! told its version. `docs/internals/versions.md` has the reasons.
+//! Rules 3 to 6 do not count holders that support versions but have none for their value, because they have merely
+//! followed others. If one of these rules applies but a holder has not answered its version request, the decision is
+//! postponed. `docs/internals/versions.md` has the reasons.
 
 use std::time::SystemTime;
 

@@ -55,8 +55,8 @@ const MAX_KEY_CHARS: usize = 60;
 /// Marks the hop of a peer whose glyph and name are in a column of their own.
 const HOP_MARK: &str = "•";
 const MISSED_NOTES: [&str; 2] = ["(no response named it)", "(missed)"];
-/// Below this height, a diagram whose peers do not all fit drops its divider. That frees up to two lines for peers: the
-/// divider's own, and that of a second fold, because each side of a divider is folded separately.
+/// Below this height, a diagram whose peers do not all fit drops its divider, except in a guess. That frees up to two
+/// lines for peers: the divider's own, and that of a second fold, because each side of a divider is folded separately.
 const MIN_HEIGHT_FOR_DIVIDER: u16 = 12;
 /// The lines of a diagram that show no peer: the titles, this node, the divider and the key.
 const LINES_BESIDE_PEERS: usize = 4;
@@ -325,7 +325,7 @@ impl<'a> Diagram<'a> {
             _ => theme.quiet,
         };
         let mut spans = self.hashes.spans(theme.quiet, position, style_of);
-        // Follow a short ID with its distance to the key, except in a guess, where the user has to work that out.
+        // Follow a short ID with its distance to the key, unless the user still has to work that out for a guess.
         if let Some(ids) = self.scene.state.short_ids()
             && !is_key
             && !self.guess.is_some_and(Guess::is_incomplete)

@@ -42,7 +42,8 @@ pub(super) struct Needs {
     /// The width of the result column if every result uses its short wording.
     pub(super) short_result_width: usize,
     pub(super) hash_groups: usize,
-    /// How many groups of hash bits get their room before the optional columns do. In a guess, all groups do.
+    /// How many groups of hash bits, beyond the minimum, get their room before the optional columns do. In a guess, all
+    /// groups do.
     pub(super) essential_hash_groups: usize,
     /// Whether the results quote record values. A value can be truncated, unlike a status such as "no provider", so
     /// widening the result column then has a lower priority.

@@ -150,7 +150,8 @@ impl Status {
     }
 
     /// Returns the status of a peer that the lookup did not wait for. The status is "silent" until this node hears from
-    /// the peer or finds it unreachable, and then becomes "too slow" or "no response".
+    /// the peer or finds it unreachable. It then becomes "too slow" if the awaited response or connection came late,
+    /// and "no response" otherwise.
     fn for_left_behind(scene: &Scene, peer: &LookupPeer) -> Self {
         let known = scene.state.peers.get(&peer.id);
         let is_lost = known.is_some_and(|known| known.status == PeerStatus::Unreachable);

@@ -28,13 +28,15 @@ use kadscope_engine::{
     },
 };
 
-/// How many of the closest nodes are always listed individually, so that they can be drawn as leaves.
+/// The minimum number of closest nodes to list individually, so that they can be drawn as leaves. A window rarely has
+/// room for more.
 const MIN_LISTED_NODES: usize = 48;
 /// The maximum number of nodes to list. The list grows past `MIN_LISTED_NODES` until it includes the k closest, which
 /// may come after many faulty nodes, so this limit bounds the cost of a frame.
 const MAX_LISTED_NODES: usize = 512;
 
-/// Where the nodes that a map counts come from. A marked node is shown even if the source does not include it.
+/// Where the nodes that a map counts come from. A marked node is shown even if the source does not include it, except
+/// that `KnownPeers` never shows a peer that [`is_left_out`].
 #[derive(Clone, Copy)]
 pub(super) enum Source<'a> {
     Demo,
@@ -273,7 +275,8 @@ impl<'a> TreeBuilder<'a> {
     /// Adds a node to [`Tree::nodes`] with the given mark, and adjusts the counts of its level. A node that was already
     /// added keeps its first mark.
     ///
-    /// If the source knows of a fault, the fault replaces [`Mark::Plain`] or [`Mark::InTable`].
+    /// If the source knows of a fault, the fault replaces [`Mark::Plain`] or [`Mark::InTable`]. The exception is
+    /// [`Mark::NotCrawled`], which replaces only `Plain`.
     pub(super) fn mark(&mut self, peer: PeerId, mark: Mark) {
         let scene = self.scene;
         let position = scene.state.peers.position(&peer);

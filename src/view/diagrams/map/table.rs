@@ -44,7 +44,7 @@ pub(crate) fn draw_own_table(canvas: &mut Canvas, area: Rect, scene: &Scene, pan
     draw_tree(canvas, area, scene, &tree)
 }
 
-/// Draws the map of a node that has no peers yet, with as many empty buckets as fit. Returns the legend.
+/// Draws the map of a node that has no peers yet, with its first few buckets, all empty. Returns the legend.
 pub(crate) fn draw_empty_table(canvas: &mut Canvas, area: Rect, scene: &Scene) -> Legend {
     let mut tree = own_tree(scene, Source::None, Pane::Peers);
     tree.level_mut(scene.state.bucket_count() - 1);

@@ -98,7 +98,8 @@ fn render_forms(draw: impl Fn(u16) -> Drawing) -> String {
 pub(super) fn shows_page_or_pane(scene: &Scene) -> bool {
     let ui = scene.ui;
     match ui.top_page() {
-        // Omit the page during a guess or a quiz. Unlike the panes, pages do not hide the answer.
+        // A guess shows only the diagram of its lookup. A quiz omits the page too, because pages, unlike the panes, do
+        // not hide its answer.
         Some(_) => !ui.is_guessing() && !scene.hides.details,
         None => is_body_covered(ui) && ui.pane() != Pane::Queries,
     }

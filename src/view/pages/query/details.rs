@@ -120,8 +120,8 @@ fn format_attempts(total: u32, results: &[(u32, &str)]) -> String {
     if breakdown.is_empty() { format!("{total} attempted") } else { format!("{total} attempted: {breakdown}") }
 }
 
-/// Formats the number of hops. If a finished lookup took fewer than the textbook's log2(n) hops for n nodes, the text
-/// also explains why.
+/// Formats the number of hops. If k > 1 and a finished lookup took fewer than the textbook's log2(n) hops for n nodes,
+/// the text also explains why.
 fn format_hops(scene: &Scene, lookup: &Lookup) -> String {
     let hops = lookup.rounds();
     let nodes = scene.state.session.nodes.max(scene.demo.nodes.len());
@@ -182,7 +182,7 @@ fn write_records(page: &mut PageWriter, scene: &Scene, query: &Query) {
 }
 
 /// Formats the count and the names of `peers`, separated by a colon. `unlisted` is the number of further peers whose
-/// IDs were not kept, which turns the count into a text such as `20 of 25 shown`.
+/// IDs were not kept, which turns the count into a text such as `200 of 250 shown`.
 fn format_peers<'a>(scene: &Scene, peers: impl Iterator<Item = &'a PeerId>, unlisted: usize) -> String {
     let names: Vec<String> = peers.map(|peer| names::full(scene, peer)).collect();
     match (names.len(), unlisted) {

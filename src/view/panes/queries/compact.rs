@@ -28,8 +28,8 @@ const LIST_ROWS: u16 = 4;
 /// The rows above the map: the lists, a divider, and the lookup, which has two lines of text, the column titles, three
 /// nodes and the key.
 const TOP_HEIGHT: u16 = LIST_ROWS + 8;
-/// The rows of the map: a divider, up to four levels of branches, and one row each for the nodes' glyphs, claimed names
-/// and IDs.
+/// The rows of the map: a divider, up to four rows of forks, and one row each for the nodes' glyphs, claimed names and
+/// IDs.
 const MAP_HEIGHT: u16 = 8;
 /// The minimum width for this layout. In a narrower pane, the lookup's two lines of text cannot hold both its result
 /// and the cause of a delay.

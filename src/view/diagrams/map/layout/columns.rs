@@ -155,8 +155,8 @@ impl Column {
         let leaf_width = tree.id_width.max(MIN_WIDTH);
         match (self.shape, &tree.center) {
             (Shape::Leaf, _) => leaf_width,
-            // A pile needs room for a glyph followed by a name. Long names imply a large network, whose counts are long
-            // too, so the pile then gets one more cell.
+            // A pile needs room for a glyph followed by a name. Long names occur in large demos and on real networks,
+            // where counts can be long too, so the pile then gets one more cell.
             (Shape::Pile, _) if leaf_width >= LONG_NAME_WIDTH => leaf_width + 2,
             (Shape::Pile, _) => (leaf_width + 1).max(EMPTY_WIDTH),
             (Shape::Center, Center::Peer(name)) => text::width("◆ ") + text::width(name),
