@@ -78,7 +78,7 @@ pub(super) struct Options {
     #[arg(long, value_name = "MULTIADDR", value_parser = parse_listen_address)]
     #[arg(help_heading = help::NETWORK)]
     pub(super) listen: Vec<Multiaddr>,
-    /// Peer to connect to at startup, also as HOST:PORT, or a file with one address per line (repeatable)
+    /// Peers to connect to at startup, also as HOST:PORT: a comma-separated list, or a file with one address per line (repeatable)
     #[arg(long, value_name = "MULTIADDR|@FILE", value_parser = parse_peers)]
     #[arg(help_heading = help::NETWORK)]
     pub(super) peer: Vec<PeerList>,
@@ -109,7 +109,7 @@ pub(super) struct Options {
     /// The network that `network` names, once it has been looked up.
     #[arg(skip)]
     pub(super) resolved_network: Option<NamedNetwork>,
-    /// Bootstrap peer to use instead of the defaults for --network (repeatable)
+    /// Bootstrap peers to use instead of the defaults for --network, in the same forms as for --peer (repeatable)
     #[arg(long, value_name = "MULTIADDR|@FILE", value_parser = parse_peers)]
     #[arg(help_heading = help::NETWORK)]
     pub(super) bootstrap: Vec<PeerList>,

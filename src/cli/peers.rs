@@ -1,4 +1,4 @@
-//! Parses option values that hold either one peer address or, as `@FILE`, a file of addresses.
+//! Parses option values that hold either peer addresses or, as `@FILE`, a file of addresses.
 
 use std::{
     net::{IpAddr, SocketAddr},
@@ -31,12 +31,25 @@ pub(super) struct PeerList {
     pub(super) warning: Option<String>,
 }
 
-/// Parses a multiaddr or `HOST:PORT`, or reads the multiaddrs in `@FILE`.
+/// Parses a comma-separated list of multiaddrs and `HOST:PORT` pairs, or reads the multiaddrs in `@FILE`.
 pub(super) fn parse_peers(value: &str) -> Result<PeerList, String> {
     if let Some(path) = value.strip_prefix(FILE_PREFIX) {
         return PeerFile::read(&expand_tilde(path))?.into_peer_list();
     }
-    Ok(PeerList { addresses: vec![parse_multiaddr_or_host(value)?], path: None, warning: None })
+    let addresses = if value.contains(',') {
+        value.split(',').map(parse_list_item).collect::<Result<_, _>>()?
+    } else {
+        vec![parse_multiaddr_or_host(value)?]
+    };
+    Ok(PeerList { addresses, path: None, warning: None })
+}
+
+fn parse_list_item(item: &str) -> Result<Multiaddr, String> {
+    match item.trim() {
+        "" => Err("expected an address on each side of a comma".to_owned()),
+        file if file.starts_with(FILE_PREFIX) => Err("@FILE cannot be part of a list; pass it separately".to_owned()),
+        address => parse_multiaddr_or_host(address).map_err(|error| format!("`{}`: {error}", sanitize_input(address))),
+    }
 }
 
 /// The addresses and other words that were found in a file.
@@ -376,6 +389,23 @@ mod tests {
         }
         let warning = warning(&format!("{first}\n10.0.0.2\n")).expect("one is no multiaddr");
         assert_eq!(warning, "FILE: loaded 1 peer, but skipped 10.0.0.2 (line 2) because of a missing peer ID");
+    }
+
+    #[test]
+    fn commas_separate_addresses_but_not_paths() {
+        let list = parse_peers("/ip4/10.0.0.1/tcp/1, 10.0.0.2:2").expect("both addresses are valid");
+        let addresses: Vec<String> = list.addresses.iter().map(ToString::to_string).collect();
+        assert_eq!(addresses, ["/ip4/10.0.0.1/tcp/1", "/ip4/10.0.0.2/tcp/2"]);
+
+        for (value, expected) in [
+            ("10.0.0.1:1,/ip4/x", "`/ip4/x`: "),
+            ("10.0.0.1:1,", "expected an address"),
+            ("10.0.0.1:1,@list", "@FILE cannot"),
+            ("@/nowhere/a,b", "/nowhere/a,b: "),
+        ] {
+            let error = parse_peers(value).expect_err(value);
+            assert!(error.starts_with(expected), "{error}");
+        }
     }
 
     #[test]
