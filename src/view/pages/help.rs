@@ -2,13 +2,14 @@
 
 mod overview;
 
-use ratatui::text::Line;
-
 use crate::{
     keymap::{BINDINGS, Scope},
     report::key_names::{command_for_key, describe_command, expand_page_references},
     ui::{LookupView, Pane, Topic},
-    view::{Scene, widgets::page_writer::PageWriter},
+    view::{
+        Scene,
+        widgets::{page_writer::PageWriter, text},
+    },
 };
 use kadscope_engine::{
     command::{COMMANDS, CommandSpec, commands_mentioning},
@@ -50,7 +51,9 @@ pub(crate) fn write(page: &mut PageWriter, scene: &Scene, topic: Option<&str>) {
 }
 
 fn write_command(page: &mut PageWriter, scene: &Scene, spec: &CommandSpec) {
-    page.line(Line::styled(spec.usage(), scene.theme.strong_accent));
+    for line in text::wrap_escaped(&spec.usage(), page.width) {
+        page.line(line.style(scene.theme.strong_accent));
+    }
     page.paragraph(&describe_command(spec));
     page.blank_line();
     for entry in glossary::exact_matches(spec.name) {

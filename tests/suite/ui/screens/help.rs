@@ -12,7 +12,7 @@ fn without_layout(text: &str) -> String {
 #[test]
 fn help_on_a_command_shows_its_usage_example_options_and_aliases() {
     for spec in COMMANDS {
-        let screen = lonely().with_typed(&format!("help {}", spec.name)).after(Action::Submit).screen(120, 48);
+        let screen = lonely().with_typed(&format!("help {}", spec.name)).after(Action::Submit).screen(80, 48);
         assert_shows(&screen, &format!("Help on {}", spec.name));
 
         let mut expected = vec![spec.usage(), format!("example {}", spec.example)];
