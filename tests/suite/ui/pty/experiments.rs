@@ -39,7 +39,7 @@ fn tour_starts_over_in_a_fresh_network_with_the_same_options() {
 fn tour_among_the_liars_of_a_lesson_offers_a_fresh_network() {
     let mut session = Terminal::start(&["learn", "attack", "--latency", "0"]);
     play_until(&mut session, "How many nodes actually hold it");
-    session.run("1", "claimed to store");
+    session.run("1", "confirmed the value");
     play_until(&mut session, "Can a lookup get past the liars");
     session.type_line("tour");
     session.wait_for_wrapped(FIRST_CAPTION);

@@ -301,9 +301,9 @@ fn lookup_lesson_names_the_bit_that_decided_a_wrong_guess() {
     loop {
         deadline.check(|| session.contents());
         let state = wait_for_invitation(&session);
-        assert_ne!(state.invitation, Some(Invitation::StartNextLesson), "no caption mentions XOR");
+        assert_ne!(state.invitation, Some(Invitation::StartNextLesson), "no caption asks about hop 2");
         match state.invitation {
-            Some(Invitation::Guess) if state.caption().contains("XOR") => break,
+            Some(Invitation::Guess) if state.caption().contains("form hop 2") => break,
             Some(Invitation::Guess) => drop(guess(&mut session, &state, Viewer::OnlyPressesEnter)),
             _ => press_enter(&mut session, &state),
         }

@@ -15,7 +15,7 @@ use crate::common::{
 /// A part of each caption of the tour, in order.
 const CAPTIONS: [&str; 10] = [
     FIRST_CAPTION,
-    "How do you find them?",
+    "How do you get there?",
     "so quickly?",
     "sorted around you",
     "Every node has such buckets",
