@@ -30,7 +30,7 @@ pub use spec::{
     arguments::{MAX_CHURN_RATE, MIN_PEER_SUFFIX_LEN, SPEED_EXPONENTS, parse_node_index, parse_node_number},
 };
 pub(crate) use table::NO_LISTING;
-pub use table::{COMMANDS, command_for_line, commands_mentioning, effect_of};
+pub use table::{COMMANDS, NEEDS_DEMO_MESSAGE, command_for_line, commands_mentioning, effect_of, needs_demo};
 pub use variable::ScriptVariable;
 
 use std::{fmt, path::PathBuf, time::Duration};

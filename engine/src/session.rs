@@ -23,7 +23,7 @@ mod snapshot;
 pub mod value_files;
 
 pub(crate) use commands::unavailable_message;
-pub use commands::{CommandReceipt, CommandSender, CommandTarget, NEEDS_DEMO_MESSAGE, RemoteCommand};
+pub use commands::{CommandReceipt, CommandSender, CommandTarget, RemoteCommand};
 pub use file_commands::run_file_command;
 pub use hub::{
     CommandOutcome, Hub, Progress, RecordingOptions, ShutdownReport, StopWork, UnfinishedWrites, ViewerHandle,

@@ -19,10 +19,7 @@ pub(super) fn suggest_command_line(error: clap::Error, args: &[OsString]) -> cla
     if let Some(ContextValue::String(option)) = error.get(ContextKind::InvalidArg)
         && matches!(option.as_str(), "-v" | "--verbose")
     {
-        return with_tip(
-            error,
-            "a node writes a log with `--log FILE`; set KADSCOPE_LOG=debug for more detail".to_owned(),
-        );
+        return with_tip(error, log_tip(args));
     }
     let typed: Option<Vec<String>> = args.iter().map(|arg| arg.to_str().map(str::to_owned)).collect();
     let Some(typed) = typed else { return error };
@@ -43,6 +40,18 @@ pub(super) fn suggest_command_line(error: clap::Error, args: &[OsString]) -> cla
     let words: Vec<String> = corrected.iter().skip(1).map(|arg| shell_quote(arg)).collect();
     let tip = format!("run `kadscope {}`", escape_unsafe_chars(&words.join(" ")));
     with_tip(error, tip)
+}
+
+/// Says how to get a log, for which only the subcommands that run one node or network have an option.
+fn log_tip(args: &[OsString]) -> String {
+    let program = Arguments::command();
+    let command = args.get(1).and_then(|name| program.find_subcommand(name)).unwrap_or(&program);
+    if command.get_arguments().any(|argument| argument.get_long() == Some("log")) {
+        return "a node writes a log with `--log FILE`; set KADSCOPE_LOG=debug for more detail".to_owned();
+    }
+    let name = command.get_name();
+    let advice = if matches!(name, "replay" | "attach") { ", and press F5 for the node's log" } else { "" };
+    format!("`kadscope {name}` has no verbose mode; leave out this option{advice}")
 }
 
 fn with_tip(mut error: clap::Error, tip: String) -> clap::Error {

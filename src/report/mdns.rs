@@ -6,8 +6,8 @@ use kadscope_engine::{
     event::format_mdns_counts,
     format::{format_age, format_ago},
     state::{
-        State,
-        peers::mdns::{MDNS_INACTIVE_MESSAGE, MDNS_OFF_MESSAGE, ReceivedAnnouncement},
+        DemoNetwork, State,
+        peers::mdns::{MDNS_INACTIVE_MESSAGE, ReceivedAnnouncement},
     },
 };
 
@@ -83,8 +83,21 @@ pub fn describe_announcement(announcement: &ReceivedAnnouncement, now: Timestamp
     format!("from {}, {}, {expiry}{problem}", announcement.sender, format_ago(announcement.received_at, now))
 }
 
-pub(super) fn format(SessionView { state, now, .. }: SessionView) -> String {
-    let Some(list) = MdnsList::new(state, now, PeerId::to_string) else { return MDNS_OFF_MESSAGE.to_owned() };
+/// Says how to get mDNS in this kind of session.
+pub(crate) fn off_message(state: &State, demo: &DemoNetwork) -> String {
+    let advice = if demo.exists() {
+        "start the demo with --tcp --mdns"
+    } else if state.session.program.is_some() {
+        "start a node with `kadscope`. This program does not report its own mDNS"
+    } else {
+        "start a regular node with `kadscope`. It is off with `inspect`, on a public --network, and with --no-mdns, \
+         which the configuration file can also set"
+    };
+    format!("mDNS is off: to enable it, {advice}.")
+}
+
+pub(super) fn format(SessionView { state, demo, now, .. }: SessionView) -> String {
+    let Some(list) = MdnsList::new(state, now, PeerId::to_string) else { return off_message(state, demo) };
     let format_entry = |entry: &Entry| format!("{}: {}", entry.label, entry.text);
 
     let mut lines = Vec::from_iter(list.problem);

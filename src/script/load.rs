@@ -6,8 +6,8 @@ use super::Outline;
 use crate::script::variables::find_misspelled_variable;
 use kadscope_engine::{
     command::{
-        Command, Context, DemoCommand, MIN_PEER_SUFFIX_LEN, NameMatch, ParseError, command_for_line, has_command,
-        parse, parse_node_index, strip_decorations,
+        Context, MIN_PEER_SUFFIX_LEN, NameMatch, ParseError, command_for_line, has_command, needs_demo, parse,
+        parse_node_index, strip_decorations,
     },
     dht::{IdSpace, PeerId, id_space::is_number, name::parse_typed_address, peer_id_from_address},
     encoding::{LineError, Lines},
@@ -44,7 +44,7 @@ pub enum InvalidLine {
     #[error("{0}")]
     Parse(ParseError),
     #[error("{0}: needs a demo network; start one with --demo")]
-    NeedsDemo(DemoCommand),
+    NeedsDemo(String),
     #[error("unknown variable {{{}}}; did you mean {{{suggestion}}}?", sanitize_input(.name))]
     UnknownVariable { name: String, suggestion: &'static str },
 }
@@ -140,6 +140,10 @@ pub fn check_line(line: &str, network: Network) -> Result<(), InvalidLine> {
         return Ok(());
     }
 
+    if !network.is_demo && needs_demo(line) {
+        return Err(InvalidLine::NeedsDemo(sanitize_input(line.trim())));
+    }
+
     let peer_in_address =
         line.split_whitespace().filter_map(parse_typed_address).find_map(|address| peer_id_from_address(&address));
     let placeholder_peer = peer_in_address.unwrap_or_else(PeerId::random);
@@ -150,11 +154,8 @@ pub fn check_line(line: &str, network: Network) -> Result<(), InvalidLine> {
         None => NameMatch::One(placeholder_peer),
     };
 
-    match parse(line, Context { find_peer: &find_peer, is_demo: network.is_demo, ids: network.ids }) {
-        Err(error) => Err(InvalidLine::Parse(error)),
-        Ok(Command::Demo(command)) if !network.is_demo => Err(InvalidLine::NeedsDemo(command)),
-        Ok(_) => Ok(()),
-    }
+    let context = Context { find_peer: &find_peer, is_demo: network.is_demo, ids: network.ids };
+    parse(line, context).map(drop).map_err(InvalidLine::Parse)
 }
 
 #[cfg(test)]

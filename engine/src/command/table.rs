@@ -494,6 +494,13 @@ pub fn command_for_line(line: &str) -> Option<&'static CommandSpec> {
     find(command_words(line).next()?.raw)
 }
 
+pub const NEEDS_DEMO_MESSAGE: &str = "this command needs a demo network; start one with `kadscope demo`";
+
+/// Returns whether a line starts with a command for a demo network, whatever its arguments are.
+pub fn needs_demo(line: &str) -> bool {
+    command_for_line(line).is_some_and(|spec| spec.needs == Needs::Demo)
+}
+
 /// Finds a command by its name or one of its aliases, ignoring case.
 pub(super) fn find(word: &str) -> Option<&'static CommandSpec> {
     COMMANDS.iter().find(|spec| spec.names().any(|name| name.eq_ignore_ascii_case(word)))

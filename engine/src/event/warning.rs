@@ -275,6 +275,9 @@ pub const CONNECTION_LIMIT_HINT: &str = ". The peer may limit connections per IP
 const LOCAL_NETWORK_HINT: &str = ". On macOS 15 and later, check that your terminal is allowed under \
      System Settings > Privacy & Security > Local Network";
 
+/// A node's log also lists its loopback address, which people copy to other machines.
+const LOOPBACK_HINT: &str = "means this machine; for a peer on another machine, use its network address";
+
 /// Explains why dialing an address failed.
 pub fn describe_dial_failure(address: &Multiaddr, failure: &Failure) -> String {
     match (address.iter().next(), failure) {
@@ -283,6 +286,8 @@ pub fn describe_dial_failure(address: &Multiaddr, failure: &Failure) -> String {
              records. If your router is one of them, use a peer's IP address (with --network, pass it to --bootstrap)"
         ),
         (_, Failure::ClosedThere) => format!("{failure}{CLOSED_HANDSHAKE_HINT}"),
+        (Some(Protocol::Ip4(ip)), Failure::Refused) if ip.is_loopback() => format!("{failure}. {ip} {LOOPBACK_HINT}"),
+        (Some(Protocol::Ip6(ip)), Failure::Refused) if ip.is_loopback() => format!("{failure}. {ip} {LOOPBACK_HINT}"),
         (_, Failure::Unreachable) if cfg!(target_os = "macos") && is_on_local_network(address) => {
             format!("{failure}{LOCAL_NETWORK_HINT}")
         }

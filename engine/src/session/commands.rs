@@ -7,15 +7,12 @@ use super::{
     hub::{Dispatch, InboxFull, Scheduling, ViewerHandle, busy_message},
 };
 use crate::{
-    command::{Command, SessionCommand},
+    command::{Command, NEEDS_DEMO_MESSAGE, SessionCommand},
     demo,
     dht::PeerId,
     event::{CommandId, CommandReply, Event},
     node::{self, SubmittedCommand},
 };
-
-/// The error message for a demo command in a session without a demo network.
-pub const NEEDS_DEMO_MESSAGE: &str = "this command needs a demo network; start one with `kadscope demo`";
 
 /// The handle through which the user interface and scripts submit commands.
 pub struct CommandSender {

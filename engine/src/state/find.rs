@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use super::DemoNetwork;
 use crate::{
-    command::{Command, Context, MIN_PEER_SUFFIX_LEN, NameMatch, ParseError, parse},
+    command::{Command, Context, MIN_PEER_SUFFIX_LEN, NEEDS_DEMO_MESSAGE, NameMatch, ParseError, needs_demo, parse},
     dht::{PeerId, id_space::is_number},
     state::State,
 };
@@ -36,7 +36,13 @@ impl DemoNetwork {
 /// # Errors
 /// Returns an error that points at the offending word and says what was expected instead.
 pub fn parse_command(line: &str, state: &State, demo: &DemoNetwork) -> Result<Command, ParseError> {
-    parse(line, demo.parser_context(&|word| resolve_peer_name(state, demo, word)))
+    match parse(line, demo.parser_context(&|word| resolve_peer_name(state, demo, word))) {
+        // Correcting the arguments would not help.
+        Err(error) if needs_demo(line) && !demo.exists() => {
+            Err(ParseError { span: 0..line.len(), message: NEEDS_DEMO_MESSAGE.to_owned(), ..error })
+        }
+        result => result,
+    }
 }
 
 /// Resolves a demo node name, a peer ID, or a suffix of a peer ID with at least [`MIN_PEER_SUFFIX_LEN`] characters.

@@ -15,13 +15,13 @@ use crate::{
 };
 use kadscope_engine::{
     command::{
-        Command, CompletionSources, DemoCommand, Destination, DirectQuery, JumpTarget, Listing, Needs, NodeCommand,
-        SessionCommand, command_for_line, free_text_warning, has_command, strip_decorations,
+        Command, CompletionSources, DemoCommand, Destination, DirectQuery, JumpTarget, Listing, NEEDS_DEMO_MESSAGE,
+        Needs, NodeCommand, SessionCommand, command_for_line, free_text_warning, has_command, strip_decorations,
     },
     dht::{Timestamp, short_id},
     event::{CommandReply, ReplyDetail},
     replay::{PlayerCommand, UNAVAILABLE_IN_REPLAY_MESSAGE},
-    session::{CommandOutcome, NEEDS_DEMO_MESSAGE},
+    session::CommandOutcome,
     state::{DemoNetwork, State, notices::NoticeKind, parse_command},
     time_of_day,
 };

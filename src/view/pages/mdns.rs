@@ -3,18 +3,17 @@
 use ratatui::text::Line;
 
 use crate::{
-    report::mdns::{AnnouncedPeer, MdnsList},
+    report::mdns::{AnnouncedPeer, MdnsList, off_message},
     ui::Row,
     view::{
         Scene,
         widgets::{line, names, page_writer::PageWriter, text},
     },
 };
-use kadscope_engine::state::peers::mdns::MDNS_OFF_MESSAGE;
 
 pub(crate) fn write(page: &mut PageWriter, scene: &Scene) {
     let Some(list) = MdnsList::new(scene.state, scene.now, |peer| names::full(scene, peer)) else {
-        page.paragraph(MDNS_OFF_MESSAGE);
+        page.paragraph(&off_message(scene.state, scene.demo));
         return;
     };
 

@@ -262,6 +262,7 @@ fn invalid_script_or_arguments_run_nothing() {
             &["--demo=9", "-c", "closest n7", "-c", "forget n1234567"],
             "kadscope: -c option 2: forget: node n1234567 does not exist in this session\n",
         ),
+        (&["--no-mdns", "-c", "kill bob"], "kadscope: -c: kill bob: needs a demo network; start one with --demo\n"),
         (&["--no-mdns", "-c", "kill n3"], "kadscope: -c: kill n3: needs a demo network; start one with --demo\n"),
         (&["--demo=9", &missing_script], &format!("kadscope: {missing_script}: cannot read the file: ")),
         (&["--demo=9", "--record", "/nowhere/x", "-c", "get a"], "kadscope: record: cannot write /nowhere/x: "),
@@ -342,6 +343,9 @@ fn peer_with_other_protocol_is_reported_before_commands() {
     assert_eq!(server.finish(), Some(0));
 }
 
+const REFUSED_ON_LOOPBACK: &str =
+    "connection refused. 127.0.0.1 means this machine; for a peer on another machine, use its network address";
+
 #[test]
 fn refused_bootstrap_connection_is_reported_immediately() {
     let (_socket, port) = bind_refusing_port();
@@ -349,7 +353,10 @@ fn refused_bootstrap_connection_is_reported_immediately() {
 
     let stderr = stderr_text(&run_kadscope(&loopback_args(&["--peer", &address]), &["bootstrap"]));
 
-    assert_starts_with(&stderr, &format!("kadscope: cannot connect to bootstrap peer {address}: connection refused\n"));
+    assert_starts_with(
+        &stderr,
+        &format!("kadscope: cannot connect to bootstrap peer {address}: {REFUSED_ON_LOOPBACK}\n"),
+    );
     // If kadscope had waited its ten seconds, this line would mention the timeout first.
     assert_contains(&stderr, "\nkadscope: continuing without peers");
 }
@@ -363,7 +370,7 @@ fn ready_waits_for_peer_that_starts_later() {
         .expect("failed to start the client");
     let mut client_stderr = read_pipe(client.stderr.take()).lines();
     let warning = client_stderr.next().expect("the client should print a warning").expect("failed to read stderr");
-    assert_ends_with(&warning, "connection refused");
+    assert_ends_with(&warning, REFUSED_ON_LOOPBACK);
 
     let server = start_interactive(&["--no-mdns", "--listen", &address]);
 
@@ -401,7 +408,9 @@ fn listening_on_dns_name_is_rejected() {
 fn mdns_command_reports_that_mdns_is_disabled() {
     let output = run_kadscope(&LOOPBACK_ARGS, &["mdns"]);
 
-    assert_starts_with(&stdout_text(&output), "ok: mDNS is off: ");
+    assert_starts_with(&stdout_text(&output), "ok: mDNS is off: to enable it, start a regular node");
+    let in_demo = stdout_text(&run_kadscope(&["--demo=2"], &["mdns"]));
+    assert_eq!(in_demo, "ok: mDNS is off: to enable it, start the demo with --tcp --mdns.\n");
 }
 
 #[test]
@@ -547,7 +556,7 @@ fn json_output_contains_outcome_codes() {
     let results = json_events(&output, "command_finished");
     let outcomes: Vec<_> = results.iter().map(|result| result["outcome"].clone()).collect();
     assert_eq!(outcomes, ["nobody_asked", "failed"]);
-    assert_eq!(results[1]["verdict"], "could not connect: connection refused");
+    assert_eq!(results[1]["verdict"], format!("could not connect: {REFUSED_ON_LOOPBACK}"));
 }
 
 #[test]

@@ -43,6 +43,14 @@ fn rust_log_only_adds_to_the_default() {
 }
 
 #[test]
+fn verbose_advises_no_option_that_the_subcommand_rejects() {
+    for name in ["replay", "attach", "compare", "check"] {
+        let output = kadscope().args([name, "-v"]).run_to_end().expect("failed to run kadscope");
+        assert_contains(&combined_output(&output), &format!("tip: `kadscope {name}` has no verbose mode"));
+    }
+}
+
+#[test]
 fn verbose_points_to_the_log() {
     for args in [&["-v"][..], &["demo", "-vv"], &["run", "--verbose"]] {
         let output = kadscope().args(args).run_to_end().expect("failed to run kadscope");

@@ -202,3 +202,11 @@ async fn paused_put_does_not_block_script_and_is_not_overwritten_by_older_record
     assert_contains(&output, "this node holds a newer record");
     assert_resolves_to_sequence_8(&mut holders[0]).await;
 }
+
+#[tokio::test]
+async fn refusal_on_ipfs_says_what_its_servers_store() {
+    let mut node = NodeHarness::start_isolated(|config| config.record_rules = RecordRules::Ipfs).await;
+    let (_, result) = node.run("put /ipns/k1 hello").await;
+    assert_contains(&result, "only store keys under /pk/ and /ipns/. ");
+    assert_contains(&result, "the value must be that peer's public key or an IPNS record that it has signed");
+}

@@ -76,7 +76,11 @@ pub(super) fn rejection_reason(ctx: &Context, key: &Key, value: &[u8]) -> Option
         (RecordRules::Signed | RecordRules::Ipfs, Some(signed)) if signed.flaw(now).is_some() => {
             Some(format!("peers would reject this record ({})", signed.describe(now)))
         }
-        (RecordRules::Ipfs, None) => Some("servers on this network only store keys under /pk/ and /ipns/".to_owned()),
+        (RecordRules::Ipfs, None) => Some(
+            "servers on this network only store keys under /pk/ and /ipns/. The rest of the key must be a peer ID, and \
+             the value must be that peer's public key or an IPNS record that it has signed"
+                .to_owned(),
+        ),
         _ => None,
     }
 }

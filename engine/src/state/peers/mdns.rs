@@ -10,8 +10,6 @@ use crate::{
     event::{Announcement, IgnoredResponse, MdnsInterface, MdnsReport, UnusableReason},
 };
 
-pub const MDNS_OFF_MESSAGE: &str =
-    "mDNS is off: to enable it, start without --no-mdns or run a demo network with --tcp --mdns.";
 pub const MDNS_INACTIVE_MESSAGE: &str = "mDNS is not active on any interface yet. mDNS normally starts within \
                                          seconds, but without an IPv4 network, only in a node that listens on \
                                          0.0.0.0. Check the notices for errors.";

@@ -156,3 +156,11 @@ fn help_offers_the_tour_only_in_a_demo_network() {
     assert_shows(&demo_network(30).after(Action::Help).screen(120, 36), "tour learn script");
     assert_hides(&World::real(true).after(Action::Help).screen(120, 36), "tour");
 }
+
+#[test]
+fn demo_command_on_a_real_node_needs_a_demo_whatever_its_arguments() {
+    for line in ["kill dave", "be", "latency soon"] {
+        let screen = panes::lonely().with_typed(line).after(Action::Submit).screen(120, 30);
+        assert_shows(&screen, "this command needs a demo network");
+    }
+}
