@@ -234,7 +234,7 @@ fn write_direct_queries(page: &mut PageWriter, scene: &Scene, peer: &PeerId) {
         results.push(("ask", *time, Message::from(report)));
     }
 
-    // Omit the empty section for a tapped program, which cannot run the commands that the section would suggest.
+    // An empty section suggests commands. Omit it for a program that uses `kadscope-tap`, which takes no commands.
     if results.is_empty() && state.session.program.is_some() {
         return;
     }

@@ -62,7 +62,7 @@ pub(crate) fn preferred_height(scene: &Scene, width: u16) -> u16 {
     table_height + note_height
 }
 
-/// Returns the pane's minimum and preferred heights. The minimum omits the rows of empty buckets where that is allowed.
+/// Returns the pane's minimum and preferred heights. On a real network, the minimum omits the empty buckets.
 pub(super) fn heights(scene: &Scene, width: u16) -> RangeInclusive<u16> {
     let Scene { state, demo, ui, .. } = *scene;
     let preferred = preferred_height(scene, width);

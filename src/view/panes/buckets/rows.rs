@@ -16,7 +16,7 @@ use kadscope_engine::{
 
 /// How long a slot is highlighted after a peer was inserted into it or removed from it.
 const HIGHLIGHT_DURATION: Duration = Duration::from_secs(2);
-/// Buckets with at most this many slots have a blank between their glyphs.
+/// If buckets have at most this many slots, their column asks for enough width to put a blank between the glyphs.
 const MAX_SPACED_SLOTS: usize = 8;
 /// The combined width of the two extra columns in the zoomed pane: libp2p-kad's index of each bucket, and the bucket's
 /// share of the keyspace.

@@ -1,4 +1,6 @@
-//! Draws the columns that are not piles: a single node, the center, or levels without a node.
+//! Draws the leaves of the map. Each branch ends in a column, and a leaf is a column with at most one thing in it: a
+//! single node, the key or node that the map is sorted around, or a part of the keyspace without nodes. A column with
+//! several nodes is drawn by `pile`.
 
 use ratatui::{
     style::Style,
@@ -19,7 +21,7 @@ use crate::view::{
 };
 use kadscope_engine::dht::Position;
 
-/// Draws a column, and returns the row at which its stem ends.
+/// Draws a column, and returns the row at which the branch that leads down to it must end.
 pub(super) fn draw(drawing: &mut Drawing, grid: &Grid, index: usize) -> usize {
     if let Some(node) = grid.node_of(index) {
         draw_node(drawing, grid, index, node);
