@@ -373,8 +373,12 @@ impl Peers {
     pub(super) fn on_disconnected(&mut self, id: PeerId, failure: Failure, now: Timestamp) -> bool {
         self.upsert(id, now, |peer| {
             peer.status = PeerStatus::Known;
-            // After any other close, this node no longer waits for anything from the peer.
-            peer.failed_at = (failure == Failure::TimedOut).then_some(now);
+            peer.failed_at = match failure {
+                Failure::TimedOut => Some(now),
+                // This is no sign of life, because libp2p reports the timeout of a QUIC connection in the same way.
+                Failure::ClosedThere => peer.failed_at,
+                _ => None,
+            };
             peer.last_failure = Some(failure);
         })
     }

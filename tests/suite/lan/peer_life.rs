@@ -179,7 +179,10 @@ mod slow {
         get_beside_silent_peer(&mut explorer, &bob);
         let last_seen = bob.exported_last_seen(&mut explorer, "silent.json");
 
-        explorer.wait_for("(bob) became unreachable");
+        explorer.wait_for_screen("bob to be lost", |screen| {
+            assert_ne!(bob.glyph_in(screen, "F2 Peers"), Some('○'), "{screen}");
+            screen.contains("(bob) became unreachable")
+        });
         bob.wait_for_glyphs(&explorer, [Some('×'), None, Some('×')]);
         bob.wait_for_row(&explorer, '×', "no response");
         explorer.assert_hides("silent ");
