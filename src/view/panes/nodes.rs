@@ -142,14 +142,21 @@ fn title(scene: &Scene, node_list: &NodeList) -> Vec<Part> {
             // A text such as "2 of 5 copies expired" implies how many are left, so the count of holders can then be
             // dropped sooner from a title that is too long.
             let expendability = if expired.is_some() { 3 } else { 1 };
-            title.push(part(expendability, format_holders(scene, node_list, target), theme.mark));
+            let providers = scene.providers(target.kind, &target.key);
+            let holders = counted_holders(scene, node_list, &providers);
+            let summary = if providers.all().next().is_some() {
+                format_pointers(scene, holders.len(), &providers)
+            } else {
+                format_holders(scene, node_list, target)
+            };
+            title.push(part(expendability, summary, theme.mark));
             let outdated = demo.dissenting_holders(target.kind, &target.key, None).len();
             if outdated > 0 {
                 title.push(part(expendability, format!("{outdated} outdated"), theme.bad));
             }
             let is_cut_off =
                 |index: &&NodeIndex| demo.are_partitioned(&demo.nodes[**index].peer, &scene.state.session.peer);
-            let cut_off = node_list.holders.iter().filter(is_cut_off).count();
+            let cut_off = holders.iter().filter(is_cut_off).count();
             if cut_off > 0 {
                 title.push(part(expendability + 1, format!("{cut_off} of them cut off"), theme.active));
             }
@@ -201,23 +208,22 @@ fn is_held_locally(scene: &Scene, node_list: &NodeList) -> bool {
     scene.demo.index_of(&scene.state.session.peer).is_some_and(|index| node_list.is_holder(index))
 }
 
-/// Says how many nodes hold a provider record for the key, as in "4 nodes point to n0". A provider that holds the
-/// record is counted only if it is among the k closest nodes.
-fn format_pointers(scene: &Scene, node_list: &NodeList, providers: &Providers) -> String {
+/// Returns the holders that the title counts. A provider's own record counts only if it is among the k closest nodes.
+fn counted_holders(scene: &Scene, node_list: &NodeList, providers: &Providers) -> Vec<NodeIndex> {
     let Scene { state, demo, .. } = *scene;
     let sender = Some(&state.session.peer).filter(|peer| providers.is_active(peer));
     let closest = demo.closest(&node_list.origin, state.session.k, sender);
     let is_pointer = |index: &&NodeIndex| closest.contains(index) || !providers.is_active(&demo.nodes[**index].peer);
-    let count = node_list.holders.iter().filter(is_pointer).count();
+    node_list.holders.iter().filter(is_pointer).copied().collect()
+}
+
+/// Says how many nodes hold a provider record for the key, as in "4 nodes point to n0".
+fn format_pointers(scene: &Scene, count: usize, providers: &Providers) -> String {
     let pointee = names::pointee(scene, providers.only());
     format!("{} {} to {pointee}", pluralize(count, "node"), inflect(count, "points", "point"))
 }
 
 fn format_holders(scene: &Scene, node_list: &NodeList, target: &SortTarget) -> String {
-    let providers = scene.providers(target.kind, &target.key);
-    if providers.all().next().is_some() {
-        return format_pointers(scene, node_list, &providers);
-    }
     let subject = match target.kind {
         RecordKind::Value => "held",
         RecordKind::Provider => "provider record held",

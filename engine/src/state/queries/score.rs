@@ -40,10 +40,14 @@ impl QueryScore<'_> {
     }
 
     /// Leaves out the records that providers keep of themselves. One of the closest nodes would hold it anyway.
+    /// If no other record is left, they do count, because the query may have found them.
     #[must_use]
     pub fn without_providers(mut self, query: &Query, local_peer: &PeerId) -> Self {
         let Some(truth) = &query.truth else { return self };
         let is_distant_provider = |peer: &&PeerId| query.providers.contains(peer) && !truth.closest.contains(peer);
+        if truth.holders.iter().all(|holder| is_distant_provider(&holder)) {
+            return self;
+        }
         for provider in truth.holders.iter().filter(is_distant_provider) {
             if provider == local_peer {
                 self.is_local_holder = false;

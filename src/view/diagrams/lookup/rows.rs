@@ -200,7 +200,12 @@ impl<'a> Rows<'a> {
     /// or failed request does.
     fn mark_providers(&mut self, scene: &Scene, query: &Query) {
         let providers = scene.providers(RecordKind::for_query(query.kind), &query.key);
-        let status = Status::new(Mark::Provider, "provides it");
+        let has_final_list = query.kind == Kind::Providers && query.finished.is_some();
+        let status = |peer: &PeerId| {
+            // The announcement may have come after the lookup.
+            let is_unlisted = has_final_list && !query.providers.contains(peer);
+            Status::new(Mark::Provider, if is_unlisted { "provides it now" } else { "provides it" })
+        };
         let is_uneventful = |mark: Mark| {
             matches!(
                 mark,
@@ -215,13 +220,13 @@ impl<'a> Rows<'a> {
         };
         let rows = self.peers.iter_mut().filter(|row| providers.is_active(&row.id) && is_uneventful(row.status.mark));
         for (index, row) in rows.enumerate() {
-            row.status = status.clone();
+            row.status = status(&row.id);
             if index < MAX_FAVORED_PROVIDERS && row.was_queried() {
                 row.importance = row.importance.max(Importance::Path);
             }
         }
         if providers.is_active(&scene.state.session.peer) {
-            self.own_status = Some(status);
+            self.own_status = Some(status(&scene.state.session.peer));
         }
     }
 

@@ -175,7 +175,8 @@ impl Copies<'_> {
 
     /// Returns a clause about a partition or sybils that keep lookups from the holders. It starts with a comma.
     fn describe_obstacle(&self, closer_faults: &[Mark]) -> Option<String> {
-        let cut_off = self.holders().filter(|peer| self.is_cut_off(peer)).count();
+        let counted = self.holders().filter(|peer| self.closest.contains(peer) || !self.providers.is_active(peer));
+        let cut_off = counted.filter(|peer| self.is_cut_off(peer)).count();
         let sybils = closer_faults.iter().filter(|fault| **fault == Mark::Sybil).count();
         if cut_off > 0 {
             Some(format!(", but {cut_off} {} cut off", inflect(cut_off, "copy is", "copies are")))

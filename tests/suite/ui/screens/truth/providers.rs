@@ -88,6 +88,41 @@ async fn distant_provider_is_no_fifth_holder() {
 }
 
 #[tokio::test]
+async fn counts_of_provider_records_agree_after_faults() {
+    let mut demo = NodeHarness::demo(60, |config| config.k = 4).await;
+    demo.run_ok("provide film").await;
+    demo.select_node("n1").await;
+    demo.run_ok("providers film").await;
+    demo.run_ok("partition n1").await;
+    assert_shows(&network_view(&demo).text(), "4 nodes point to n0 · 4 of them cut off");
+    assert_shows(&network_view(&demo).text(), "but 4 copies are cut off");
+
+    demo.select_node("n0").await;
+    demo.run_ok("kill closest:4:film").await;
+    demo.assert_succeeds("providers film", "Live provider records: this node only").await;
+}
+
+#[tokio::test]
+async fn later_announcement_is_no_result_of_an_earlier_lookup() {
+    let [mut alice, mut bob, _carol] = Box::pin(start_with_provider()).await;
+    alice.run_err("providers song").await;
+    bob.run_ok("provide song").await;
+    alice.wait_for_state(|state| state.records.len() == 2).await;
+    assert_shows(line_with(&lookup(&alice), &format!("★ {}", name(&bob))), "provides it now");
+}
+
+#[tokio::test]
+async fn quiz_about_the_holders_hides_the_provider() {
+    let mut demo = NodeHarness::demo(60, |config| config.k = 4).await;
+    demo.run_ok("provide film").await;
+    demo.select_node("far:1").await;
+    demo.run_ok("providers film").await;
+    let draw_with = |line: &str| draw(&world_of(&demo).with_script(&["# Look.", line]).with_pane(Pane::Nodes)).text();
+    assert_shows(&draw_with("#! slide"), "★");
+    assert_hides(&draw_with("quiz holders How many?"), "★");
+}
+
+#[tokio::test]
 async fn announcement_keeps_what_was_confirmed() {
     let [_alice, _bob, mut carol] = Box::pin(start_with_provider()).await;
     carol.run_ok("copies --providers film").await;
