@@ -156,7 +156,7 @@ pub async fn start(mut config: Config) -> Result<Ending, Error> {
     let record = hub.recording_options().filter(|options| options.path.is_file());
     let session_result = lifecycle::finish_session(task, &hub).await;
     if is_real_node {
-        open.report_lost_writes(&hub, &state);
+        open.report_lost_writes(&hub, &state, saves_records && session_result.is_ok());
     }
     // The screen has shown all other warnings.
     for notice in state.borrow().notices.newest_first() {
@@ -192,8 +192,10 @@ pub async fn replay(mut settings: Settings, source: EventSource) -> Result<ExitR
     };
 
     let remote = controls.remote().cloned();
+    // The player runs for as long as it has controls, and `get --output` needs it after the screen has closed.
+    let spare_controls = controls.clone();
     let feed = Feed {
-        observed,
+        observed: observed.clone(),
         demo,
         backend: Backend::Replay(controls),
         playback: Some(playback),
@@ -203,11 +205,12 @@ pub async fn replay(mut settings: Settings, source: EventSource) -> Result<ExitR
     let mut open = OpenCommands::default();
     let mut loop_result = run_in_terminal(&mut settings, None, feed, &mut open, shutdown).await;
     if matches!(loop_result, Ok(ExitReason::Done))
-        && let Err(error) = open.deliver_writes().await
+        && let Err(error) = open.deliver_writes(&observed.current()).await
     {
         loop_result = Err(error.into());
     }
     open.report_undelivered_writes();
+    drop(spare_controls);
     if let Some(warning) = remote.and_then(|remote| remote.close()) {
         stderr::print_message(&warning);
     }

@@ -211,7 +211,9 @@ impl<S: Screen> App<'_, S> {
     fn report_writes(&mut self) {
         let Backend::Live(commands) = &self.backend else { return };
         let mut writes = commands.hub.unfinished_writes();
-        writes.started += self.open.downloads.len();
+        if !writes.are_paused {
+            writes.started += self.open.downloads.len();
+        }
         self.apply(AppAction::ReportWrites(writes));
     }
 

@@ -50,16 +50,19 @@ impl OpenCommands {
         }
     }
 
-    /// Waits until a node in another process has accepted this viewer's writes. It then finishes them by itself.
-    pub(super) async fn deliver_writes(&mut self) -> io::Result<()> {
+    /// Waits until a node in another process has accepted this viewer's writes, which it then finishes by itself, and
+    /// saves the values of `get --output`.
+    pub(super) async fn deliver_writes(&mut self, state: &StateReceiver) -> io::Result<()> {
         self.unreported.retain(|(command, _)| command.is_write());
         wait_for_backlog(|| {
             for (_, ticket) in &mut self.unreported {
                 ticket.refresh();
             }
-            let remaining =
-                self.unreported.iter().filter(|(_, ticket)| matches!(ticket, CommandTicket::Awaited(_))).count();
-            Backlog { remaining, progress: self.unreported.len() - remaining }
+            self.save_downloads(state);
+            let unaccepted = self.unreported.iter().filter(|(_, ticket)| matches!(ticket, CommandTicket::Awaited(_)));
+            let downloads = if state.borrow().paused.is_some() { 0 } else { self.downloads.len() };
+            let remaining = unaccepted.count() + downloads;
+            Backlog { remaining, progress: remaining }
         })
         .await
     }
@@ -71,17 +74,32 @@ impl OpenCommands {
     }
 
     /// Counts the writes that the node in this process has not completed. It must have stopped by now.
-    pub(super) fn report_lost_writes(mut self, hub: &Hub, state: &StateReceiver) {
+    pub(super) fn report_lost_writes(mut self, hub: &Hub, state: &StateReceiver, has_saved: bool) {
         self.save_downloads(state);
         let counts = hub.write_counts();
-        let unfinished = hub.unfinished_writes().total() + self.downloads.len();
-        print_losses(counts.refused, counts.failed - self.shown_failures, unfinished);
+        let unfinished = hub.unfinished_writes().total() + counts.dropped + self.downloads.len();
+        let Some(losses) = describe_losses(counts.refused, counts.failed - self.shown_failures, unfinished) else {
+            return;
+        };
+
+        let unsent = state.borrow().unsent_records.len();
+        if has_saved && unsent > 0 {
+            print_message(&format!(
+                "{losses}. {} will be sent after the next start",
+                pluralize(unsent, "saved record")
+            ));
+        } else {
+            print_message(&losses);
+        }
     }
 
     /// Counts the writes that a node in another process has not accepted, and the values that were not saved.
     pub(super) fn report_undelivered_writes(self) {
         let unaccepted = self.unreported.iter().filter(|(_, ticket)| !matches!(ticket, CommandTicket::Assigned(_)));
-        print_losses(0, 0, unaccepted.filter(|(command, _)| command.is_write()).count() + self.downloads.len());
+        let unfinished = unaccepted.filter(|(command, _)| command.is_write()).count() + self.downloads.len();
+        if let Some(losses) = describe_losses(0, 0, unfinished) {
+            print_message(&losses);
+        }
     }
 }
 
@@ -126,7 +144,7 @@ async fn wait_for_backlog(mut poll: impl FnMut() -> Backlog) -> io::Result<()> {
     Ok(())
 }
 
-fn print_losses(refused: usize, failed: usize, unfinished: usize) {
+fn describe_losses(refused: usize, failed: usize, unfinished: usize) -> Option<String> {
     let refusal = format!(
         "{} refused because too many queries were running (use `kadscope run FILE` for so many)",
         inflect(refused, "was", "were")
@@ -134,7 +152,5 @@ fn print_losses(refused: usize, failed: usize, unfinished: usize) {
     let losses = [(refused, refusal.as_str()), (failed, "failed"), (unfinished, "did not finish")];
     let losses = losses.into_iter().filter(|(count, _)| *count > 0);
     let clauses: Vec<String> = losses.map(|(count, fate)| format!("{} {fate}", pluralize(count, "write"))).collect();
-    if !clauses.is_empty() {
-        print_message(&clauses.join("; "));
-    }
+    (!clauses.is_empty()).then(|| clauses.join("; "))
 }

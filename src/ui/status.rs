@@ -88,6 +88,9 @@ impl Ui {
         state: &State,
         demo: &DemoNetwork,
     ) -> Option<Effect> {
+        if confirmed == Some(Confirmation::Interrupt) && self.writes_to_drop() > 0 {
+            return Some(Effect::DropWaitingWritesAndQuit);
+        }
         let is_confirmed = matches!(confirmed, Some(Confirmation::Quit | Confirmation::Interrupt));
         if is_confirmed || demo.exists() || self.interruption_effects(state).is_empty() {
             return self.request_quit(confirmed, demo);
@@ -105,6 +108,11 @@ impl Ui {
         }
     }
 
+    /// Returns how many writes a confirmed Ctrl-C drops. A node with a data directory keeps all that were typed.
+    fn writes_to_drop(&self) -> usize {
+        if self.saves_records { 0 } else { self.status.writes.waiting }
+    }
+
     fn show_interruption_effects(&mut self, state: &State) {
         let question = match self.interruption_effects(state).split_last() {
             None => "press again to quit".to_owned(),
@@ -116,16 +124,17 @@ impl Ui {
 
     /// Describes what happens to the writes of the node in this process if the user confirms Ctrl-C.
     fn interruption_effects(&self, state: &State) -> Vec<String> {
-        let UnfinishedWrites { waiting, started, are_paused } = self.status.writes;
+        let dropped = self.writes_to_drop();
+        let kept = self.status.writes.total() - dropped;
         let unsent = if self.is_live() && !self.saves_records { state.unsent_records.len() } else { 0 };
         let mut effects = Vec::new();
-        if started > 0 && are_paused {
-            effects.push(format!("leave {}, which peers may still get", pluralize(started, "paused write")));
-        } else if started > 0 {
-            effects.push(format!("finish {}", pluralize(started, "running write")));
+        if kept > 0 && self.status.writes.are_paused {
+            effects.push(format!("leave {}, which peers may still get", pluralize(kept, "paused write")));
+        } else if kept > 0 {
+            effects.push(format!("finish {}", pluralize(kept, "write")));
         }
-        if waiting > 0 {
-            effects.push(format!("drop {}", pluralize(waiting, "waiting write")));
+        if dropped > 0 {
+            effects.push(format!("drop {}", pluralize(dropped, "waiting write")));
         }
         if unsent > 0 {
             effects.push(format!("lose {} that no peer has yet", pluralize(unsent, "record")));
@@ -136,9 +145,6 @@ impl Ui {
     /// Quits, or first asks for confirmation if that would end a demo network or a recording.
     pub(super) fn request_quit(&mut self, confirmed: Option<Confirmation>, demo: &DemoNetwork) -> Option<Effect> {
         let loss = match confirmed {
-            Some(Confirmation::Interrupt) if self.status.writes.waiting > 0 => {
-                return Some(Effect::DropWaitingWritesAndQuit);
-            }
             Some(Confirmation::Quit | Confirmation::Interrupt) => return Some(Effect::Quit),
             _ if demo.exists() && self.is_live() => "discard the demo network",
             _ if self.status.is_recording => "stop recording",

@@ -20,7 +20,8 @@ use crate::{
 /// The error message for a network command during a replay.
 pub const UNAVAILABLE_IN_REPLAY_MESSAGE: &str = "not possible in a recording, because there is no live network";
 
-/// Controls a replay. The player stops when this is dropped.
+/// Controls a replay. The player stops when the last clone is dropped.
+#[derive(Clone)]
 pub struct ReplayControls {
     pub(super) player: mpsc::Sender<PlayerCommand>,
     pub(super) remote: Option<RemoteNode>,

@@ -380,7 +380,9 @@ impl Hub {
 
     /// Discards the writes that have not started.
     pub fn drop_waiting_writes(&self) {
-        self.subscribers().tracker.queue.drop_waiting_writes();
+        let tracker = &mut self.subscribers().tracker;
+        tracker.writes.dropped += tracker.queue.unfinished_writes().waiting;
+        tracker.queue.drop_waiting_writes();
     }
 
     /// Returns the last command that has yet to start, and a notice that says so.

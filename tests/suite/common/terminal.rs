@@ -27,6 +27,7 @@ pub(crate) const END_FRAME: &str = "\x1b[?2026l";
 pub(crate) mod key {
     pub(crate) const BACKSPACE: &str = "\x7f";
     pub(crate) const CTRL_C: &str = "\x03";
+    pub(crate) const CTRL_D: &str = "\x04";
     pub(crate) const CTRL_L: &str = "\x0c";
     pub(crate) const CTRL_R: &str = "\x12";
     pub(crate) const CTRL_U: &str = "\x15";

@@ -21,6 +21,8 @@ pub struct WriteCounts {
     pub refused: usize,
     /// The writes that have failed for any other reason.
     pub failed: usize,
+    /// The writes that the user has chosen not to start.
+    pub dropped: usize,
     /// The responses to writes, and to the lookups that a write can depend on. Only its growth has a meaning.
     pub responses: usize,
 }

@@ -74,13 +74,28 @@ fn signal_ends_the_wait_and_the_last_value_is_saved() {
 fn ctrl_c_drops_only_the_writes_that_it_has_named() {
     let (mut explorer, server) = start_with_frozen_peer(&[]);
     explorer.type_keys(&format!("put color red\rput color blue\r{}", key::CTRL_C));
-    explorer.wait_for("press again to quit, finish 1 running write and drop 1 waiting write");
+    explorer.wait_for("press again to quit, finish 1 write and drop 1 waiting write");
     explorer.type_keys(key::CTRL_C);
     explorer.wait_for("waiting for 1 write");
     server.signal("CONT");
 
-    last_words(explorer);
+    assert_contains(&last_words(explorer), "1 write did not finish");
     assert_contains(&ask(&server, "records"), "value red");
+}
+
+#[test]
+fn nothing_is_dropped_by_ctrl_d_or_with_a_data_directory() {
+    let folder = temp_dir();
+    let with_data = ["--data", &path_in(&folder, "data")];
+    for (options, last_key) in [(&[][..], key::CTRL_D), (&with_data, key::CTRL_C)] {
+        let (mut explorer, server) = start_with_frozen_peer(options);
+        explorer.type_keys(&format!("put color red\rput color blue\r{}{last_key}", key::CTRL_C));
+        explorer.wait_for("waiting for 2 writes");
+        server.signal("CONT");
+
+        last_words(explorer);
+        assert_contains(&ask(&server, "records"), "value blue");
+    }
 }
 
 #[test]
@@ -111,10 +126,12 @@ fn viewer_delivers_its_writes_before_it_quits() {
     let mut viewer = server.attach();
     server.signal("STOP");
     viewer.type_keys(&numbered_lines("put key# blue", 20));
-    viewer.run("quit", "waiting for 20 writes");
+    viewer.type_line(&format!("get --output {} key0", server.path("value")));
+    viewer.run("quit", "waiting for 21 writes");
     server.signal("CONT");
     last_words(viewer);
     wait_for_records(&server, "20 values");
+    assert_eq!(server.read("value"), "blue");
 }
 
 #[test]

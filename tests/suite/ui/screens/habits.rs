@@ -74,7 +74,7 @@ fn ctrl_c_asks_again_only_if_a_write_would_be_lost() {
     let mut saved = unsent.clone().with_options(UiOptions { saves_records: true, ..UiOptions::default() });
     assert_eq!(saved.perform(Action::ClearOrQuit), Some(Effect::Quit));
 
-    for (mut world, loss) in [(putting, "finish 1 running write"), (unsent, "lose 1 record that no peer has yet")] {
+    for (mut world, loss) in [(putting, "finish 1 write"), (unsent, "lose 1 record that no peer has yet")] {
         assert_eq!(world.perform(Action::ClearOrQuit), None);
         assert_shows(&world.screen(120, 36), &format!("press again to quit and {loss}"));
         assert_eq!(world.perform(Action::ClearOrQuit), Some(Effect::Quit));
