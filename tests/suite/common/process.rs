@@ -3,6 +3,7 @@
 use std::{
     env,
     ffi::OsStr,
+    fs,
     io::{self, BufRead as _, BufReader, Read},
     iter,
     path::Path,
@@ -139,6 +140,17 @@ fn read_in_background(stream: Option<impl Read + Send + 'static>) -> JoinHandle<
 #[track_caller]
 pub(crate) fn send_signal(pid: u32, name: &str) {
     assert!(try_send_signal(pid, name), "failed to send SIG{name} to {pid}");
+    if name == "STOP" {
+        // Until the thread that got the signal is scheduled, the others keep responding to requests.
+        wait_until(|| !has_running_thread(pid), || format!("process {pid} has not stopped"));
+    }
+}
+
+/// Returns `false` on a system without `/proc`.
+fn has_running_thread(pid: u32) -> bool {
+    let Ok(threads) = fs::read_dir(format!("/proc/{pid}/task")) else { return false };
+    let mut statuses = threads.flatten().filter_map(|thread| fs::read_to_string(thread.path().join("status")).ok());
+    statuses.any(|status| !status.contains("(stopped)") && !status.contains("(zombie)"))
 }
 
 /// Sends a signal to a process that may have exited. Returns whether it was delivered.
