@@ -424,6 +424,11 @@ impl Peers {
         });
     }
 
+    /// Records that a lookup has gone on without a peer, which makes it silent even if it is still being dialed.
+    pub(super) fn on_left_behind(&mut self, id: PeerId, now: Timestamp) {
+        self.update(id, |peer| peer.failed_at = Some(now));
+    }
+
     /// Records that a peer has joined. Returns `false` if that was known.
     pub(super) fn mark_as_joined(&mut self, id: PeerId) -> bool {
         self.get(&id).is_some_and(|peer| !peer.has_joined) && self.update(id, |peer| peer.has_joined = true)

@@ -1,5 +1,7 @@
 //! What the screen says about peers that are dialed, are full, stop responding, or stand close to a key.
 
+use std::net::TcpListener;
+
 use kadscope::report::{self, SessionView};
 use kadscope_engine::{
     command::{ChangeFilter, Listing},
@@ -67,6 +69,22 @@ async fn key_beyond_the_last_bucket_is_marked_beside_this_node() {
     let key = find_key(|key| key.common_prefix(&own) > bob.state.position.common_prefix(&own));
     alice.run_ok(&format!("closest {key}")).await;
     assert_shows(line_with(&draw(&world_of(&alice)).pane_text(Pane::Buckets), "@ you"), "◆");
+}
+
+#[tokio::test]
+async fn peer_that_is_left_behind_during_its_dial_is_silent_in_every_pane() {
+    let bob = join(&[], |_| {}).await;
+    // The system accepts connections to this port, as it does for a frozen process.
+    let frozen = TcpListener::bind("127.0.0.1:0").expect("a port is free");
+    let port = frozen.local_addr().expect("the socket is bound").port();
+    let mut alice = join(&[&bob], |config| config.slow_after = node::SlowAfter::Auto).await;
+    alice.run_ok(&format!("add {} /ip4/127.0.0.1/tcp/{port}", id(7))).await;
+    alice.assert_succeeds("closest color", "Did not wait for 1 slow peer").await;
+
+    let world = world_of(&alice);
+    for pane in [Pane::Peers, Pane::Buckets, Pane::Queries] {
+        assert_shows(&draw(&world).pane_text(pane), &format!("∅ {}", world.name(&id(7))));
+    }
 }
 
 #[tokio::test]
