@@ -12,12 +12,13 @@ use crate::{lifecycle::EXIT_NOTICE_DELAY, stderr::print_message};
 use kadscope_engine::{
     command::Command,
     format::{escape, inflect, pluralize},
+    remote::RemoteNode,
     session::{self, CommandTarget, CommandTicket, Hub, StateReceiver},
 };
 
 /// The wait ends after this long without a response. A request times out after 10 seconds, and its query may then
 /// succeed with other peers.
-const PATIENCE: Duration = Duration::from_secs(12);
+const MAX_SILENCE: Duration = Duration::from_secs(12);
 const POLL_INTERVAL: Duration = Duration::from_millis(10);
 
 /// What the event loop has started, and has not seen the end of.
@@ -52,7 +53,7 @@ impl OpenCommands {
 
     /// Waits until a node in another process has accepted this viewer's writes, which it then finishes by itself, and
     /// saves the values of `get --output`.
-    pub(super) async fn deliver_writes(&mut self, state: &StateReceiver) -> io::Result<()> {
+    pub(super) async fn deliver_writes(&mut self, node: &RemoteNode, state: &StateReceiver) -> io::Result<()> {
         self.unreported.retain(|(command, _)| command.is_write());
         wait_for_backlog(|| {
             for (_, ticket) in &mut self.unreported {
@@ -60,7 +61,8 @@ impl OpenCommands {
             }
             self.save_downloads(state);
             let unaccepted = self.unreported.iter().filter(|(_, ticket)| matches!(ticket, CommandTicket::Awaited(_)));
-            let downloads = if state.borrow().paused.is_some() { 0 } else { self.downloads.len() };
+            let can_finish = node.is_connected() && state.borrow().paused.is_none();
+            let downloads = if can_finish { self.downloads.len() } else { 0 };
             let remaining = unaccepted.count() + downloads;
             Backlog { remaining, progress: remaining }
         })
@@ -97,8 +99,8 @@ impl OpenCommands {
     pub(super) fn report_undelivered_writes(self) {
         let unaccepted = self.unreported.iter().filter(|(_, ticket)| !matches!(ticket, CommandTicket::Assigned(_)));
         let unfinished = unaccepted.filter(|(command, _)| command.is_write()).count() + self.downloads.len();
-        if let Some(losses) = describe_losses(0, 0, unfinished) {
-            print_message(&losses);
+        if unfinished > 0 {
+            print_message(&format!("the node has not confirmed {}", pluralize(unfinished, "write")));
         }
     }
 }
@@ -119,7 +121,7 @@ async fn wait_for_backlog(mut poll: impl FnMut() -> Backlog) -> io::Result<()> {
     let mut has_explained = false;
     let mut backlog = poll();
 
-    while backlog.remaining > 0 && progressed_at.elapsed() < PATIENCE {
+    while backlog.remaining > 0 && progressed_at.elapsed() < MAX_SILENCE {
         if !has_explained && started_at.elapsed() >= EXIT_NOTICE_DELAY {
             let writes = pluralize(backlog.remaining, "write");
             print_message(&format!("waiting for {writes} to finish; press Ctrl-C to stop waiting"));
@@ -146,7 +148,7 @@ async fn wait_for_backlog(mut poll: impl FnMut() -> Backlog) -> io::Result<()> {
 
 fn describe_losses(refused: usize, failed: usize, unfinished: usize) -> Option<String> {
     let refusal = format!(
-        "{} refused because too many queries were running (use `kadscope run FILE` for so many)",
+        "{} refused because too many queries were running (use `kadscope run FILE` for large batches)",
         inflect(refused, "was", "were")
     );
     let losses = [(refused, refusal.as_str()), (failed, "failed"), (unfinished, "did not finish")];

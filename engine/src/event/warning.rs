@@ -251,7 +251,7 @@ pub enum Warning {
     NotReachable { addresses: Vec<Multiaddr>, should_be_client: bool },
     /// A burst of commands has exceeded the limit on running queries.
     #[error(
-        "refused {} because too many queries were running; to run so many, put them in a file and use `kadscope run FILE`",
+        "refused {} because too many queries were running; put large batches in a file and use `kadscope run FILE`",
         pluralize(*.count, "command")
     )]
     CommandsRefused { count: usize },

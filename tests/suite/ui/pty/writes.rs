@@ -135,6 +135,23 @@ fn viewer_delivers_its_writes_before_it_quits() {
 }
 
 #[test]
+fn viewer_does_not_wait_for_a_node_that_is_gone() {
+    let peer = Server::start(&[]);
+    let server = Server::start(&["--peer", &peer.address()]);
+    let mut viewer = server.attach();
+    viewer.wait_for("Routing table · 1 peer");
+    peer.signal("STOP");
+    viewer.run(&format!("get --output {} color", server.path("value")), "hash of “color”");
+    server.signal("KILL");
+    viewer.wait_for("lost the connection");
+
+    viewer.type_line("quit");
+    let output = last_words(viewer);
+    assert_contains(&output, "the node has not confirmed 1 write");
+    assert_not_contains(&output, "waiting for");
+}
+
+#[test]
 fn viewer_overwrites_no_private_key() {
     let server = Server::start(&[]);
     ask(&server, "put color blue");
