@@ -45,7 +45,7 @@ pub(super) fn suggest_command_line(error: clap::Error, args: &[OsString]) -> cla
 /// Says how to get a log, for which only the subcommands that run one node or network have an option.
 fn log_tip(args: &[OsString]) -> String {
     let program = Arguments::command();
-    let command = args.get(1).and_then(|name| program.find_subcommand(name)).unwrap_or(&program);
+    let command = args.iter().skip(1).find_map(|name| program.find_subcommand(name)).unwrap_or(&program);
     if command.get_arguments().any(|argument| argument.get_long() == Some("log")) {
         return "a node writes a log with `--log FILE`; set KADSCOPE_LOG=debug for more detail".to_owned();
     }

@@ -103,7 +103,8 @@ pub(super) const COMPARE_EXAMPLES: &str = r#"Examples:
   kadscope compare --demo 50,500,5000 --plot hops --svg hops.svg -c "closest {word}"
 
   # Measure how alpha affects lookup time, and print the results as CSV
-  kadscope compare --k 4 --alpha 1,3 --latency 50ms --csv -c "closest {word}"
+  kadscope compare --demo 2000 --k 4 --alpha 1,3 --latency 50ms --csv \
+    -c "closest {word}"
 
   # Plot how often a value is still found after some of the nodes fail
   kadscope compare --k 4,20 --vary share=25,50,75 --svg plot.svg \

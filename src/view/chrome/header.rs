@@ -30,7 +30,7 @@ const LOGO: &str = " kadscope ";
 const SEPARATOR: &str = " · ";
 /// Facts whose expendability is at most this are essential. The header shows this node's address only if all
 /// essential facts still fit.
-const ESSENTIAL: u8 = 3;
+const ESSENTIAL_FACT: u8 = 3;
 /// The minimum window width at which the header ends with the function keys F5 to F8.
 const MIN_WIDTH_FOR_PAGE_KEYS: u16 = 110;
 /// Badges share the first line only if they leave this many columns for the logo, the name and the first fact.
@@ -120,7 +120,7 @@ fn facts_with_address(scene: &Scene, width: usize) -> Option<Vec<Part>> {
     let facts = facts(scene, width, Some(format_host_and_port(scene.state.address_to_share()?)?));
     let gap = text::width(SEPARATOR);
     let needed: usize =
-        facts.iter().filter(|fact| fact.expendability <= ESSENTIAL).map(|fact| fact.width() + gap).sum();
+        facts.iter().filter(|fact| fact.expendability <= ESSENTIAL_FACT).map(|fact| fact.width() + gap).sum();
     (needed <= width + gap).then_some(facts)
 }
 
@@ -175,7 +175,7 @@ fn facts(scene: &Scene, width: usize, address: Option<String>) -> Vec<Part> {
         facts.push(quiet(4, format!("latency {}", text::format_short_duration(demo.conditions.latency))));
     }
     if session.record_ttl != RECORD_TTL && session.program.is_none() {
-        let expendability = if has_address { ESSENTIAL } else { 4 };
+        let expendability = if has_address { ESSENTIAL_FACT } else { 4 };
         facts.push(quiet(expendability, format!("TTL {}", text::format_interval(session.record_ttl))));
     }
     if session.mode == Mode::Server && !session.is_demo() {
@@ -188,7 +188,7 @@ fn facts(scene: &Scene, width: usize, address: Option<String>) -> Vec<Part> {
         Some(Reachability::NotReachable) | None => {}
     }
     if !scene.hides.technical_data {
-        let expendability = if has_address && session.protocol != PROTOCOL { ESSENTIAL } else { 6 };
+        let expendability = if has_address && session.protocol != PROTOCOL { ESSENTIAL_FACT } else { 6 };
         facts.push(quiet(expendability, text::escape(&session.protocol).into_owned()));
     }
     if let Some(uptime) = text::format_uptime(now) {
