@@ -216,13 +216,14 @@ mod slow {
             let mut window = Window::new(world, (80, 24));
             assert_hides(&window.screen(), last_row);
 
-            let mut notches = 0;
+            // Each notch must show something new, however long the list is.
+            let mut screens: HashSet<String> = HashSet::new();
             while !window.screen().contains(last_row) {
-                assert!(notches < 330, "{last_row:?} was not reached\n{}", window.screen());
+                let is_new = screens.insert(window.screen());
+                assert!(is_new, "{last_row:?} was not reached\n{}", window.screen());
                 window.send(MouseEventKind::ScrollDown, position.into());
-                notches += 1;
             }
-            for _ in 0..notches {
+            for _ in 0..screens.len() {
                 window.send(MouseEventKind::ScrollUp, position.into());
             }
             assert_hides(&window.screen(), last_row);
