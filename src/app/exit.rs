@@ -75,7 +75,8 @@ impl OpenCommands {
         }
     }
 
-    /// Counts the writes that the node in this process has not completed. It must have stopped by now.
+    /// Prints how many writes the node in this process has not completed. The node must have stopped by now.
+    /// `has_saved` says whether it has saved its records in a data directory.
     pub(super) fn report_lost_writes(mut self, hub: &Hub, state: &StateReceiver, has_saved: bool) {
         self.save_downloads(state);
         let counts = hub.write_counts();
@@ -95,7 +96,7 @@ impl OpenCommands {
         }
     }
 
-    /// Counts the writes that a node in another process has not accepted, and the values that were not saved.
+    /// Prints how many writes a node in another process has not accepted, including each unfinished `get --output`.
     pub(super) fn report_undelivered_writes(self) {
         let unaccepted = self.unreported.iter().filter(|(_, ticket)| !matches!(ticket, CommandTicket::Assigned(_)));
         let unfinished = unaccepted.filter(|(command, _)| command.is_write()).count() + self.downloads.len();

@@ -42,7 +42,7 @@ pub(super) fn suggest_command_line(error: clap::Error, args: &[OsString]) -> cla
     with_tip(error, tip)
 }
 
-/// Says how to get a log, for which only the subcommands that run one node or network have an option.
+/// Returns the tip for someone who asks for verbose output. It suggests `--log` only if the subcommand accepts it.
 fn log_tip(args: &[OsString]) -> String {
     let program = Arguments::command();
     let command = args.iter().skip(1).find_map(|name| program.find_subcommand(name)).unwrap_or(&program);

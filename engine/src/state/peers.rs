@@ -375,7 +375,7 @@ impl Peers {
             peer.status = PeerStatus::Known;
             peer.failed_at = match failure {
                 Failure::TimedOut => Some(now),
-                // This is no sign of life, because libp2p reports the timeout of a QUIC connection in the same way.
+                // A silent peer stays silent, because libp2p also reports a QUIC timeout as a close by the peer.
                 Failure::ClosedThere => peer.failed_at,
                 _ => None,
             };

@@ -146,7 +146,7 @@ pub(crate) fn send_signal(pid: u32, name: &str) {
     }
 }
 
-/// Returns `false` on a system without `/proc`.
+/// Returns whether any thread of a process has yet to stop. This is always `false` on a system without `/proc`.
 fn has_running_thread(pid: u32) -> bool {
     let Ok(threads) = fs::read_dir(format!("/proc/{pid}/task")) else { return false };
     let mut statuses = threads.flatten().filter_map(|thread| fs::read_to_string(thread.path().join("status")).ok());

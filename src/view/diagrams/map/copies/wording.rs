@@ -175,6 +175,7 @@ impl Copies<'_> {
 
     /// Returns a clause about a partition or sybils that keep lookups from the holders. It starts with a comma.
     fn describe_obstacle(&self, closer_faults: &[Mark]) -> Option<String> {
+        // A provider's own record counts only if the provider is among the k closest nodes.
         let counted = self.holders().filter(|peer| self.closest.contains(peer) || !self.providers.is_active(peer));
         let cut_off = counted.filter(|peer| self.is_cut_off(peer)).count();
         let sybils = closer_faults.iter().filter(|fault| **fault == Mark::Sybil).count();
