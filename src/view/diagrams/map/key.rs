@@ -8,7 +8,7 @@ use super::{
     copies::Copies,
     draw_answer_and_tree, draw_tree,
     mark::Mark,
-    tree::{Bracket, Center, Tree},
+    tree::{Bracket, Center, Request, Tree},
 };
 use crate::{
     ui::lists::node_list::SortTarget,
@@ -19,7 +19,7 @@ use crate::{
     },
 };
 use kadscope_engine::{
-    dht::{Distance, PeerId},
+    dht::{Distance, Kind, PeerId},
     state::{
         Query,
         demo::DistanceOrder,
@@ -44,7 +44,7 @@ enum Role {
     /// The map shows where a lookup would start.
     Preview,
     BelowLookup,
-    /// The map is part of the tour. It omits the route, which would change from one step to the next.
+    /// The map is part of the tour. It has a line for each hop of the tour's `put`, instead of the route.
     Tour,
     Standalone,
 }
@@ -61,11 +61,14 @@ impl<'a> KeyMap<'a> {
         Self { scene, target, query, role: Role::Standalone }
     }
 
-    /// Creates a map of a record's copies. A finished lookup is left out, so that the copies stand out.
+    /// Creates a map of a record's copies. Outside the tour, a finished lookup is left out, so that the copies stand out.
     pub(crate) fn for_copies(scene: &'a Scene<'a>, target: SortTarget) -> Self {
+        if scene.ui.is_in_tour() {
+            let query = scene.state.queries.iter().find(|query| query.kind == Kind::Put && query.key == target.key);
+            return Self { scene, target, query, role: Role::Tour };
+        }
         let map = Self::with_last_lookup(scene, target);
-        let role = if scene.ui.is_in_tour() { Role::Tour } else { map.role };
-        Self { query: map.query.filter(|query| query.finished.is_none()), role, ..map }
+        Self { query: map.query.filter(|query| query.finished.is_none()), ..map }
     }
 
     pub(crate) fn before_lookup(scene: &'a Scene<'a>, target: SortTarget) -> Self {
@@ -94,14 +97,15 @@ impl<'a> KeyMap<'a> {
             TreeBuilder::new(scene, source, Center::Key(self.format_key()), self.target.position, source.pane());
         let copies = Copies::new(scene, &self.target, &builder, self.query);
         let route = self.route();
-        let closer_faults = self.mark_nodes(&mut builder, &copies, &route);
+        let requests = self.requests();
+        let closer_faults = self.mark_nodes(&mut builder, &copies, &requests, &route);
 
         let mut tree = Tree {
             own_copy: copies.own_mark(),
             hides_names: self.is_guessed(),
             is_below_lookup: self.role == Role::BelowLookup,
             hides_route: self.role != Role::Standalone,
-            table_size: scene.state.buckets.entry_count(),
+            is_preview: self.role == Role::Preview,
             ..builder.finish(copies.closest())
         };
         if tree.hides_counts {
@@ -110,8 +114,46 @@ impl<'a> KeyMap<'a> {
         if !self.is_guessed() {
             add_bracket(&mut tree, copies.bracket(&closer_faults), scene.state.session.k);
         }
+        if self.shows_hops() {
+            tree.requests = Some(requests.into_iter().rev().map(|(_, request)| request).collect());
+            return (tree, None);
+        }
         tree.route = self.route_distances(&route);
         (tree, self.answer(&copies, &closer_faults))
+    }
+
+    fn shows_hops(&self) -> bool {
+        match self.role {
+            Role::Preview => self.scene.ui.is_in_tour(),
+            Role::Tour => self.query.is_some(),
+            Role::BelowLookup | Role::Standalone => false,
+        }
+    }
+
+    /// Returns the peers that the query has contacted or contacts next, closest first, and marked as in its diagram.
+    fn requests(&self) -> Vec<(PeerId, Request)> {
+        let Some(query) = self.shown_query() else { return Vec::new() };
+        let Some(lookup) = query.lookup() else { return Vec::new() };
+        let next = next_peers(self.scene, query);
+        let mut requests = Vec::new();
+        for (distance, peer) in lookup.peers.iter().take(MAX_MARKS_PER_KIND) {
+            let mark = match peer.stage {
+                _ if next.contains(&peer.id) => Mark::Next,
+                _ if peer.store_status == Some(StoreStatus::Pending) && query.finished.is_none() => Mark::Waiting,
+                PeerStage::Responded => Mark::Responded,
+                _ => match status::Status::for_request(self.scene, query, lookup, peer).mark {
+                    status::Mark::Waiting => Mark::Waiting,
+                    status::Mark::Silent => Mark::Unresponsive,
+                    status::Mark::TooSlow => Mark::TooSlow,
+                    status::Mark::Failed => Mark::Failed,
+                    // The tour's caption counts all requests, so each of them needs a mark.
+                    _ if self.role == Role::Tour && peer.requested_at.is_some() => Mark::NotNeeded,
+                    _ => continue,
+                },
+            };
+            requests.push((peer.id, Request { distance: *distance, hop: usize::from(peer.depth) + 1, mark }));
+        }
+        requests
     }
 
     /// Returns whether the user is guessing the lookup's next requests. Marking the closest nodes would give them away.
@@ -142,9 +184,14 @@ impl<'a> KeyMap<'a> {
     /// Marks the nodes that matter. A node keeps its first mark, so the most important kinds come first.
     ///
     /// Returns the fault of each demo node that is close enough to be among the k closest, but is excluded as faulty.
-    fn mark_nodes(&self, builder: &mut TreeBuilder, copies: &Copies, route: &[PeerId]) -> Vec<Mark> {
+    fn mark_nodes(
+        &self,
+        builder: &mut TreeBuilder,
+        copies: &Copies,
+        requests: &[(PeerId, Request)],
+        route: &[PeerId],
+    ) -> Vec<Mark> {
         let state = self.scene.state;
-        let requests = self.shown_query().map_or_else(Vec::new, |query| request_marks(self.scene, query));
         let mut closer_faults = Vec::new();
 
         builder.mark(state.session.peer, Mark::ThisNode);
@@ -152,11 +199,11 @@ impl<'a> KeyMap<'a> {
             for peer in copies.marked_providers().take(MAX_MARKS_PER_KIND) {
                 builder.mark(peer, builder.fault(&peer).unwrap_or(Mark::Provider));
             }
-            mark_copies(builder, copies, &requests);
+            mark_copies(builder, copies, requests);
             closer_faults = self.mark_closer_faults(builder, copies.closest().last());
         }
-        for (peer, mark) in requests {
-            builder.mark(peer, builder.fault(&peer).unwrap_or(mark));
+        for (peer, request) in requests {
+            builder.mark(*peer, builder.fault(peer).unwrap_or(request.mark));
         }
         if self.role == Role::Preview {
             for entry in state.buckets.iter().flat_map(|bucket| &bucket.entries) {
@@ -221,12 +268,12 @@ fn add_bracket(tree: &mut Tree, bracket: Bracket, k: usize) {
 
 /// Marks the holders and the k closest nodes. Until the closest nodes are expected to have a copy, their marks show the
 /// state of the lookup's requests to them.
-fn mark_copies(builder: &mut TreeBuilder, copies: &Copies, requests: &[(PeerId, Mark)]) {
+fn mark_copies(builder: &mut TreeBuilder, copies: &Copies, requests: &[(PeerId, Request)]) {
     for (peer, mark) in copies.holder_marks().take(MAX_MARKS_PER_KIND) {
         builder.mark(peer, mark);
     }
     for peer in copies.closest() {
-        let request = requests.iter().find(|(other, _)| other == peer).map(|(_, mark)| *mark);
+        let request = requests.iter().find(|(other, _)| other == peer).map(|(_, request)| request.mark);
         let mark = match (copies.vacancy_mark(peer), request) {
             (Mark::Closest, Some(mark))
             | (_, Some(mark @ (Mark::Next | Mark::Waiting | Mark::Unresponsive | Mark::TooSlow))) => mark,
@@ -234,27 +281,4 @@ fn mark_copies(builder: &mut TreeBuilder, copies: &Copies, requests: &[(PeerId, 
         };
         builder.mark(*peer, builder.fault(peer).unwrap_or(mark));
     }
-}
-
-/// Returns the peers that a query has contacted or contacts next, marked as in the lookup diagram.
-fn request_marks(scene: &Scene, query: &Query) -> Vec<(PeerId, Mark)> {
-    let Some(lookup) = query.lookup() else { return Vec::new() };
-    let next = next_peers(scene, query);
-    let mut marks = Vec::new();
-    for peer in lookup.peers.values().take(MAX_MARKS_PER_KIND) {
-        let mark = match peer.stage {
-            _ if next.contains(&peer.id) => Mark::Next,
-            _ if peer.store_status == Some(StoreStatus::Pending) && query.finished.is_none() => Mark::Waiting,
-            PeerStage::Responded => Mark::Responded,
-            _ => match status::Status::for_request(scene, query, lookup, peer).mark {
-                status::Mark::Waiting => Mark::Waiting,
-                status::Mark::Silent => Mark::Unresponsive,
-                status::Mark::TooSlow => Mark::TooSlow,
-                status::Mark::Failed => Mark::Failed,
-                _ => continue,
-            },
-        };
-        marks.push((peer.id, mark));
-    }
-    marks
 }

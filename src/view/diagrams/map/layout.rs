@@ -1,7 +1,7 @@
 //! Arranges a tree in an area. The result depends only on the tree, the room and the theme.
 //!
-//! `columns` groups the nodes into columns, `grid` positions the columns, and `forks`, `leaf`, `pile` and `labels` each
-//! draw one part into a [`Drawing`].
+//! `columns` groups the nodes into columns, `grid` positions the columns, and `forks`, `leaf`, `pile`, `labels` and
+//! `hops` each draw one part into a [`Drawing`].
 //!
 //! A *column* is a leaf, a pile, a run of empty levels or the center, and is several terminal *cells* wide. Its *stem*
 //! is the vertical line that leads down to it. Leaves and piles stand on the *ground*, with their labels below it.
@@ -10,6 +10,7 @@ mod columns;
 mod drawing;
 mod forks;
 mod grid;
+mod hops;
 mod labels;
 mod leaf;
 mod pile;
@@ -58,6 +59,7 @@ pub(super) fn arrange(tree: &Tree, room: Room, theme: &Theme) -> Drawing {
     }
     forks::draw(&mut drawing, &grid, &tops);
     labels::draw(&mut drawing, &grid, bracket);
+    hops::draw(&mut drawing, &grid);
     drawing.legend = legend(&drawing, &grid);
     drawing
 }

@@ -39,6 +39,8 @@ pub(super) enum Mark {
     CutOff,
     OtherDht,
     Responded,
+    /// The request was still open when the lookup ended.
+    NotNeeded,
     InTable,
     InRemoteTable,
     Connected,
@@ -99,7 +101,7 @@ impl Mark {
             Self::CutOff => "◌",
             Self::Responded | Self::Connected => "●",
             Self::InTable | Self::InRemoteTable => "○",
-            Self::NotCrawled | Self::NoServer => "·",
+            Self::NotNeeded | Self::NotCrawled | Self::NoServer => "·",
             Self::Plain => "•",
         }
     }
@@ -124,7 +126,7 @@ impl Mark {
             | Self::Liar => theme.bad,
             Self::Responded | Self::Connected => theme.good,
             Self::InTable | Self::InRemoteTable => Style::new(),
-            Self::Left | Self::NotCrawled | Self::NoServer | Self::Plain => theme.quiet,
+            Self::Left | Self::NotNeeded | Self::NotCrawled | Self::NoServer | Self::Plain => theme.quiet,
         }
     }
 
@@ -158,6 +160,7 @@ impl Mark {
             Self::CutOff => ["cut off"; 2],
             Self::OtherDht => ["other DHT"; 2],
             Self::Responded => ["responded"; 2],
+            Self::NotNeeded => ["asked, but not needed", "not needed"],
             Self::InTable => ["in your table"; 2],
             Self::InRemoteTable => ["in its table"; 2],
             Self::Connected => ["connected"; 2],

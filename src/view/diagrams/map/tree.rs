@@ -39,8 +39,11 @@ pub(super) struct Tree {
     pub(super) is_compact: bool,
     /// Whether to omit the sentence below the tree that describes the route.
     pub(super) hides_route: bool,
-    /// The number of peers in this node's routing table.
-    pub(super) table_size: usize,
+    /// The requests to draw below the tree in place of the route, one line per hop. Rows are reserved even for an empty
+    /// list, so that the tree stands still when the lookup starts.
+    pub(super) requests: Option<Vec<Request>>,
+    /// Whether the map shows where a lookup would start. It then has no route and no request.
+    pub(super) is_preview: bool,
     pub(super) selected_level: Option<u16>,
     /// Whether a quiz forbids saying how many nodes there are.
     pub(super) hides_counts: bool,
@@ -77,6 +80,16 @@ pub(super) struct Node {
     pub(super) on_click: Option<ClickTarget>,
 }
 
+/// A request that a lookup has sent, or sends next.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Request {
+    /// The recipient's distance to the key.
+    pub(super) distance: Distance,
+    /// The recipient's referral depth, from 1.
+    pub(super) hop: usize,
+    pub(super) mark: Mark,
+}
+
 /// The label of the k closest nodes.
 #[derive(Clone, Debug)]
 pub(super) struct Bracket {
@@ -106,7 +119,8 @@ impl Tree {
             is_below_lookup: false,
             is_compact: false,
             hides_route: false,
-            table_size: 0,
+            requests: None,
+            is_preview: false,
             selected_level: None,
             hides_counts: false,
             hides_nodes: false,

@@ -120,6 +120,24 @@ fn tour_takes_at_most_25_presses_with_captions_of_two_lines() {
 }
 
 #[test]
+fn lines_below_the_tree_mark_every_asked_node_until_the_switch() {
+    play_tour(start_tour("200", "43"), |session, number| {
+        let screen = session.contents();
+        let hop_lines = screen.lines().filter_map(|line| line.split_once("├ ").or(line.split_once("╰ 3 ")));
+        let marks: usize = hop_lines.map(|(_, line)| line.matches('●').count()).sum();
+        let expected = match CAPTIONS[number - 1] {
+            "so quickly?" => {
+                session.wait_for_wrapped("You asked only 9 of");
+                9
+            }
+            "Every node has such buckets" | "Can a different node find" => 9,
+            _ => 0,
+        };
+        assert_eq!(marks, expected, "{screen}");
+    });
+}
+
+#[test]
 fn own_command_pauses_tour_and_enter_continues_it() {
     let log = play_tour(start_tour("60", "7"), |session, number| {
         pause_tour(session, &format!("other{number}"));

@@ -91,13 +91,14 @@ fn offered_tour_takes_no_row_after_a_command() {
 }
 
 #[test]
-fn tree_of_the_key_comes_second_and_counts_a_share_of_the_table_below_you() {
+fn tree_of_the_key_comes_second_and_draws_the_known_peers_below_you() {
     let mut world = tour();
     world.press(KeyCode::Enter);
     assert_eq!(draw(&world).pane_area(Pane::Queries).width, 80);
 
     let frame = world.draw(100, 24, &Theme::color());
     let you = frame.find_all("@ you")[0];
-    let below = frame.text_in(Rect::new(1, you.y + 1, 16, 2));
-    assert_shows(&below, &format!(" of {}", world.state.buckets.entry_count()));
+    let below = frame.text_in(Rect::new(1, you.y + 1, 11, 5));
+    let in_own_half = world.state.buckets.iter().filter(|bucket| bucket.cpl > 0).flat_map(|bucket| &bucket.entries);
+    assert_eq!(below.matches('○').count(), in_own_half.count(), "{}", frame.text());
 }

@@ -120,14 +120,19 @@ impl Column {
 
     /// Returns the entries of [`Tree::nodes`] that belong to this column, nearest first.
     pub(super) fn nodes<'a>(&self, tree: &'a Tree) -> Vec<(&'a Distance, &'a Node)> {
-        let is_inside = |distance: &Distance| {
-            if Some(*distance) <= tree.listed_until {
-                self.listed.binary_search(distance).is_ok()
-            } else {
-                self.unlisted.contains(&distance.leading_zeros())
-            }
-        };
-        tree.nodes.iter().filter(|(distance, _)| is_inside(distance)).collect()
+        tree.nodes.iter().filter(|(distance, _)| self.contains(tree, distance)).collect()
+    }
+
+    pub(super) fn contains(&self, tree: &Tree, distance: &Distance) -> bool {
+        if Some(*distance) <= tree.listed_until {
+            self.listed.binary_search(distance).is_ok()
+        } else {
+            self.unlisted.contains(&distance.leading_zeros())
+        }
+    }
+
+    pub(super) fn has_this_node(&self, tree: &Tree) -> bool {
+        tree.nodes.iter().any(|(distance, node)| node.mark == Mark::ThisNode && self.contains(tree, distance))
     }
 
     /// Counts the faults of the column's nodes that are not in [`Tree::nodes`].

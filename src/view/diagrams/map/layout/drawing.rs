@@ -20,6 +20,12 @@ pub(in crate::view::diagrams::map) struct Piece {
     pub(crate) line: Line<'static>,
 }
 
+impl Piece {
+    pub(super) fn end(&self) -> usize {
+        self.x + self.line.width()
+    }
+}
+
 #[derive(Debug, Default)]
 pub(in crate::view::diagrams::map) struct Drawing {
     pub(crate) pieces: Vec<Piece>,
@@ -52,13 +58,13 @@ impl Drawing {
 
     pub(super) fn is_free(&self, cells: &Range<usize>, y: usize) -> bool {
         let mut row = self.pieces.iter().filter(|piece| piece.y == y);
-        row.all(|piece| cells.end <= piece.x || piece.x + piece.line.width() <= cells.start)
+        row.all(|piece| cells.end <= piece.x || piece.end() <= cells.start)
     }
 
     /// Returns the first cell after everything in a row.
     pub(super) fn end_of_row(&self, y: usize) -> usize {
         let row = self.pieces.iter().filter(|piece| piece.y == y);
-        row.map(|piece| piece.x + piece.line.width()).max().unwrap_or(0)
+        row.map(Piece::end).max().unwrap_or(0)
     }
 
     pub(super) fn on_click(&mut self, cells: Range<usize>, rows: Range<usize>, target: Option<ClickTarget>) {

@@ -7,7 +7,7 @@
 //! •••••  ■       ╎
 //! @ you  n13   ◆ key                `ground`, the first of the label rows
 //!       ╰───╯                       the bracket
-//! You knew n13.                     the route
+//! You knew n13.                     the route, or the lines of the hops
 //! ```
 
 use std::ops::Range;
@@ -23,7 +23,7 @@ use crate::view::{
     Charset, Theme,
     diagrams::map::{
         mark::Mark,
-        tree::{Center, Node, Tree},
+        tree::{Center, Node, Request, Tree},
     },
 };
 use kadscope_engine::dht::{Distance, IdSpace};
@@ -46,6 +46,12 @@ const MAX_SHORT_PILE: usize = 24;
 const SPARE_ROWS_PER_LABEL: usize = 4;
 /// The minimum number of hash bits to show below a leaf. Fewer would not look like the start of a hash.
 const MIN_SHOWN_BITS: usize = 4;
+/// The rows to reserve for the lines of a lookup's hops, whose number is not known in advance. Three suffice among a few
+/// hundred nodes, and a tall map gives them one in `ROWS_PER_HOP` of its rows.
+const MIN_HOP_ROWS: usize = 3;
+const ROWS_PER_HOP: usize = 5;
+/// The number of a hop must be a single digit.
+const MAX_HOP_ROWS: usize = 9;
 
 /// A row of text below the leaves.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -65,6 +71,7 @@ pub(super) struct Grid<'a> {
     pub(super) tree: &'a Tree,
     pub(super) theme: &'a Theme,
     pub(super) width: usize,
+    pub(super) height: usize,
     pub(super) columns: Vec<Column>,
     pub(super) forks: Vec<Fork>,
     /// The cells that each column takes from left to right.
@@ -77,15 +84,18 @@ pub(super) struct Grid<'a> {
     /// The number of rows reserved for labels between the ground and the bracket.
     pub(super) label_rows: usize,
     pub(super) has_route: bool,
+    has_hops: bool,
     /// The index of the column that contains this node, or `None` if this node is the center or is not on the map.
-    own_column: Option<usize>,
+    pub(super) own_column: Option<usize>,
     depths: Vec<usize>,
     step: usize,
 }
 
 /// How a map's height is divided. After the forks, the nodes and their names have the rows they need, spare rows go to
-/// the heading first, then to the route, and then to further labels below the leaves.
+/// the hops first, then to the heading, to the route, and to further labels below the leaves.
 struct RowBudget {
+    height: usize,
+    has_hops: bool,
     has_heading: bool,
     has_route: bool,
     /// The rows from the first fork down to the last label.
@@ -96,6 +106,9 @@ struct RowBudget {
 impl RowBudget {
     fn new(tree: &Tree, columns: &[Column], height: usize) -> Self {
         let mut spare = rows_above_names(tree, height).saturating_sub(columns::min_height(tree, columns));
+        let has_hops = tree.requests.is_some() && spare >= MIN_HOP_ROWS && starts_far_from_key(tree, columns);
+        let hop_rows = if has_hops { (height / ROWS_PER_HOP).min(spare - 1).max(MIN_HOP_ROWS) } else { 0 };
+        spare -= hop_rows;
         let has_heading = spare > 0 && !tree.is_compact;
         spare -= usize::from(has_heading);
         let has_route = spare > 0 && tree.route.is_some() && !tree.hides_route;
@@ -103,9 +116,14 @@ impl RowBudget {
 
         let has_tall_pile = columns.iter().any(|column| column.count > MAX_SHORT_PILE);
         let further_labels = if has_tall_pile { spare.div_ceil(SPARE_ROWS_PER_LABEL) } else { spare };
-        let body = rows_above_names(tree, height) + 1 - usize::from(has_heading) - usize::from(has_route);
-        Self { has_heading, has_route, body, max_label_rows: 1 + further_labels }
+        let body = rows_above_names(tree, height) + 1 - hop_rows - usize::from(has_heading) - usize::from(has_route);
+        Self { height, has_hops, has_heading, has_route, body, max_label_rows: 1 + further_labels }
     }
+}
+
+/// Returns whether this node stands to the left of the k closest nodes. Otherwise, its requests would not close in.
+fn starts_far_from_key(tree: &Tree, columns: &[Column]) -> bool {
+    columns.iter().take_while(|column| !column.has_any_closest(tree)).any(|column| column.has_this_node(tree))
 }
 
 /// Returns what remains of `height` after one row for the names, and one for the bracket unless the map is compact.
@@ -135,12 +153,12 @@ impl<'a> Grid<'a> {
     /// Places the columns from left to right. The heights are placeholders until [`Self::divide_rows`] sets them.
     fn with_columns(tree: &'a Tree, theme: &'a Theme, width: usize, columns: Vec<Column>, budget: &RowBudget) -> Self {
         let forks = columns::find_forks(&columns);
-        let has_this_node = |column: &Column| column.nodes(tree).iter().any(|(_, node)| node.mark == Mark::ThisNode);
         Self {
-            own_column: columns.iter().position(has_this_node),
+            own_column: columns.iter().position(|column| column.has_this_node(tree)),
             tree,
             theme,
             width,
+            height: budget.height,
             spans: place(tree, &columns, width),
             depths: columns::fork_depths(&forks),
             columns,
@@ -151,6 +169,7 @@ impl<'a> Grid<'a> {
             leaf_rows: Vec::new(),
             label_rows: 0,
             has_route: budget.has_route,
+            has_hops: budget.has_hops,
             step: 1,
         }
     }
@@ -273,6 +292,19 @@ impl<'a> Grid<'a> {
     /// Returns the column's listed node that is nearest to the center. For a leaf, this is its only node.
     pub(super) fn node_of(&self, index: usize) -> Option<&'a Node> {
         self.tree.nodes.get(self.columns[index].nearest_listed()?)
+    }
+
+    /// Returns the rows for the lines of the hops. The range is empty if the map has no such lines.
+    pub(super) fn hop_rows(&self) -> Range<usize> {
+        let first = self.ground + self.label_rows + 1;
+        if self.has_hops { first..self.height.min(first + MAX_HOP_ROWS) } else { 0..0 }
+    }
+
+    /// Returns the requests that are drawn on the lines below a column. The lines run to the right from this node.
+    pub(super) fn requests_below(&self, index: usize) -> impl Iterator<Item = &'a Request> {
+        let is_crossed = self.has_hops && self.own_column < Some(index);
+        let requests = self.tree.requests.iter().flatten();
+        requests.filter(move |request| is_crossed && self.columns[index].contains(self.tree, &request.distance))
     }
 
     pub(super) fn piles(&self) -> impl Iterator<Item = usize> {

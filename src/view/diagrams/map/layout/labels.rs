@@ -62,11 +62,18 @@ fn format_bracket(label: &str, width: usize) -> String {
 }
 
 /// Returns how many rows a pile may use below the ground. In a map around a key, this includes the row reserved for the
-/// bracket, unless the bracket or its label is in the way.
+/// bracket, unless the bracket or its label is in the way. In a preview, this node's pile may use all remaining rows, for
+/// the many peers of the routing table that it contains.
 pub(super) fn rows_below_ground(grid: &Grid, index: usize, bracket: Option<&PlannedBracket>) -> usize {
     let span = &grid.spans[index];
     let is_beside = |bracket: &PlannedBracket| span.end < bracket.x || bracket.cells().end < span.start;
-    grid.label_rows + usize::from(grid.tree.is_around_key() && !grid.tree.is_compact && bracket.is_none_or(is_beside))
+    if !grid.tree.is_around_key() || grid.tree.is_compact || !bracket.is_none_or(is_beside) {
+        grid.label_rows
+    } else if grid.tree.is_preview && grid.own_column == Some(index) {
+        grid.height - grid.ground
+    } else {
+        grid.label_rows + 1
+    }
 }
 
 pub(super) fn draw(drawing: &mut Drawing, grid: &Grid, bracket: Option<PlannedBracket>) {

@@ -46,7 +46,7 @@ struct Pile<'a> {
     count: usize,
     /// The nodes that the tree stores individually, nearest first.
     nodes: Vec<(&'a Distance, &'a Node)>,
-    /// For each fault, the number of nodes that have it and are not in `nodes`.
+    /// For each mark, the number of nodes that have it and are not in `nodes`.
     tallies: BTreeMap<Mark, usize>,
     /// The next free row below the ground. The rows `note_y..note_end` are still available for notes.
     note_y: usize,
@@ -78,6 +78,7 @@ pub(super) fn draw(drawing: &mut Drawing, grid: &Grid, index: usize, rows_below_
     }
 
     let is_above_you = pile.draw_names(drawing);
+    pile.remove_request_marks();
     let height = if tree.hides_nodes {
         drawing.put_centered(grid, index, grid.ground - 1, Span::raw("?"));
         1
@@ -169,6 +170,18 @@ impl Pile<'_> {
         has_this_node
     }
 
+    /// Removes the marks that the lines below the tree show, so that each request can be counted once.
+    fn remove_request_marks(&mut self) {
+        for request in self.grid.requests_below(self.index) {
+            let recipient = self.nodes.iter().position(|(distance, _)| **distance == request.distance);
+            let Some(index) = recipient.filter(|index| self.nodes[*index].1.mark == request.mark) else { continue };
+            self.nodes.remove(index);
+            if self.grid.tree.closest.contains(&request.distance) {
+                *self.tallies.entry(Mark::Closest).or_default() += 1;
+            }
+        }
+    }
+
     /// Returns the number of glyphs per row and their spacing, or `None` if the pile must be drawn as a mass. A pile
     /// that is small enough gets glyphs even if the map's scale is Braille dots or bars.
     fn glyph_layout(&self, is_above_you: bool) -> Option<(usize, usize)> {
@@ -245,8 +258,9 @@ impl Pile<'_> {
         }
         counts.retain(|mark, count| {
             let max_lines = self.note_end - self.note_y;
-            let lines = if is_above_you && *mark == Mark::InTable {
-                self.format_share_of_table(*count, max_lines)
+            let is_table_preview = is_above_you && *mark == Mark::InTable && self.grid.tree.is_preview;
+            let lines = if is_table_preview && *count <= max_lines * self.width() {
+                self.format_block(*mark, *count)
             } else {
                 self.format_tally(*mark, *count, max_lines)
             };
@@ -295,12 +309,10 @@ impl Pile<'_> {
         wordings.into_iter().find(fits).unwrap_or_default()
     }
 
-    /// Formats how many of the routing table's peers are in this pile, as in "21 of 25 known". Returns no lines if that
-    /// does not fit. Below "you", a bare "21 known" would read as the size of the whole table.
-    fn format_share_of_table(&self, count: usize, max_lines: usize) -> Vec<String> {
-        let share = format!("{count} of {}", self.grid.tree.table_size);
-        let wordings = [format!("{share} known"), format!("{share} {}", Mark::InTable.glyph()), share];
-        Vec::from_iter(wordings.into_iter().find(|wording| max_lines > 0 && text::width(wording) <= self.width()))
+    /// Formats a tally as rows of glyphs, one for each node.
+    fn format_block(&self, mark: Mark, count: usize) -> Vec<String> {
+        let rows = count.div_ceil(self.width());
+        vec![mark.glyph(); count].chunks(count.div_ceil(rows)).map(<[&str]>::concat).collect()
     }
 
     fn draw_tally_line(&self, drawing: &mut Drawing, mark: Mark, line: &str, y: usize) {

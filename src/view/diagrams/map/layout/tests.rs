@@ -7,7 +7,7 @@ use fastrand::Rng;
 use super::{columns::Column, *};
 use crate::view::{
     Charset,
-    diagrams::map::tree::{Bracket, Center, Node},
+    diagrams::map::tree::{Bracket, Center, Node, Request},
     widgets::{bits, names::Label},
 };
 use kadscope_engine::dht::{Distance, Position};
@@ -69,6 +69,29 @@ impl Case {
         let theme = Theme::color().with_charset(if rng.bool() { Charset::Unicode } else { Charset::Ascii });
         Self { seed, tree, distances, room, theme }
     }
+
+    /// Generates a case in which this node has sent requests to some of the others, as in the tour. Their mark is `▸`.
+    fn with_requests(seed: u64) -> Self {
+        let mut case = Self::new(seed);
+        let mut rng = Rng::with_seed(seed);
+        let hop_count = rng.usize(1..12);
+        let mut requests = Vec::new();
+        for (distance, node) in &mut case.tree.nodes {
+            node.is_selected = false;
+            if node.mark != Mark::ThisNode && rng.bool() {
+                node.mark = Mark::Next;
+                requests.push(Request { distance: *distance, hop: requests.len() % hop_count + 1, mark: node.mark });
+            }
+        }
+        case.tree.requests = Some(requests);
+        case.tree.route = None;
+        case
+    }
+
+    fn preview(seed: u64) -> Self {
+        let case = Self::with_requests(seed);
+        Self { tree: Tree { requests: Some(Vec::new()), is_preview: true, ..case.tree }, ..case }
+    }
 }
 
 fn add_nodes(tree: &mut Tree, distances: &[Distance], rng: &mut Rng) {
@@ -123,17 +146,50 @@ fn count_nodes(text: &str) -> usize {
 
 #[test]
 fn nothing_overlaps_or_leaves_the_area() {
-    for_each_layout(|Case { seed, room, .. }, _, drawing| {
+    let cases = (0..CASE_COUNT).flat_map(|seed| [Case::new(seed), Case::preview(seed), Case::with_requests(seed)]);
+    for Case { seed, tree, room, theme, .. } in cases {
         let mut cells = HashSet::new();
-        for piece in &drawing.pieces {
-            let end = piece.x + piece.line.width();
-            assert!(end <= room.size.width.into(), "seed {seed}: {piece:?} is too wide");
+        for piece in &arrange(&tree, room, &theme).pieces {
+            assert!(piece.end() <= room.size.width.into(), "seed {seed}: {piece:?} is too wide");
             assert!(piece.y < room.size.height.into(), "seed {seed}: {piece:?} is too low");
-            for x in piece.x..end {
+            for x in piece.x..piece.end() {
                 assert!(cells.insert((x, piece.y)), "seed {seed}: {piece:?} overlaps");
             }
         }
-    });
+    }
+}
+
+#[test]
+fn each_request_is_drawn_or_counted_once_below_its_column() {
+    let mut checked = 0;
+    for Case { seed, tree, room, theme, .. } in (0..CASE_COUNT).map(Case::with_requests) {
+        let grid = Grid::new(&tree, room, &theme);
+        let drawing = arrange(&tree, room, &theme);
+        let Some(own_column) = grid.own_column.filter(|_| !grid.hop_rows().is_empty()) else { continue };
+        for (index, column) in grid.columns.iter().enumerate().skip(own_column + 1) {
+            // A leaf has a name, and so keeps its mark in the tree.
+            let top = if column.shape == Shape::Leaf { grid.ground } else { 0 };
+            let texts = texts_in(&grid, &drawing, index, top..grid.height);
+            let drawn = texts.iter().filter(|(_, text)| text.contains('▸') || text.contains("next")).count();
+            let counted: usize =
+                texts.iter().filter_map(|(_, text)| text.strip_prefix('+')?.parse::<usize>().ok()).sum();
+            let expected = column.nodes(&tree).iter().filter(|(_, node)| node.mark == Mark::Next).count();
+            assert_eq!(drawn + counted, expected, "seed {seed}, column {index}: {texts:?}");
+            checked += expected;
+        }
+    }
+    assert!(checked > 500, "only {checked} requests were on a line");
+}
+
+#[test]
+fn tree_stands_still_from_the_preview_on() {
+    for seed in 0..CASE_COUNT {
+        let [before, after] = [Case::preview(seed), Case::with_requests(seed)].map(|case| {
+            let grid = Grid::new(&case.tree, case.room, &case.theme);
+            (grid.fork_y(1), grid.ground, grid.scale, grid.spans)
+        });
+        assert_eq!(before, after, "seed {seed}");
+    }
 }
 
 #[test]
