@@ -78,6 +78,15 @@ pub fn recorded_caption(scene: &Scene) -> Caption {
     }
 }
 
+/// Returns the caption that the user reads. The tour replaces that of its `put` with one for each step of the lookup.
+pub(crate) fn shown_caption(scene: &Scene) -> Caption {
+    let tour = scene.ui.shown_script().filter(|script| script.is_tour());
+    match tour.and_then(|tour| tour.stepped_query(scene.state)) {
+        Some(query) => Caption { text: lookup::tour_caption(scene, query), ..Caption::default() },
+        None => recorded_caption(scene),
+    }
+}
+
 fn script_text(scene: &Scene, script: &Script) -> String {
     let filled = variables::expand_variables(
         &script.caption().joined(),
@@ -104,12 +113,7 @@ impl Card {
         }
 
         let script = scene.ui.shown_script()?;
-        let text = match script.stepped_query(scene.state) {
-            Some(query) if script.is_tour() => {
-                vec![Span::styled(lookup::tour_caption(scene, query), scene.theme.strong)]
-            }
-            _ => render_caption(&recorded_caption(scene), scene.theme),
-        };
+        let text = render_caption(&shown_caption(scene), scene.theme);
         Some(Self { title: script.title(), progress: Some(script.progress(scene.state)), text })
     }
 

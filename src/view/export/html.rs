@@ -78,7 +78,7 @@ impl Page {
     /// `follows_command` says whether a command has run since the last call. Advancing a paused lookup does not count
     /// as a command.
     pub fn add(&mut self, scene: &Scene, follows_command: bool) {
-        let caption = card::recorded_caption(scene);
+        let caption = card::shown_caption(scene);
         // The results could give the answer of a quiz away, so they wait for the next step.
         let results = if caption.quiz.is_some() { String::new() } else { self.take_results(scene) };
         let choice = Choice::from_scene(scene, &caption);

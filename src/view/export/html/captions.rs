@@ -30,6 +30,9 @@ pub(super) fn pair(steps: &[Step]) -> Vec<(String, &Step)> {
         }
 
         let precedes_command = steps.get(index + 1).is_some_and(|next| next.follows_command);
+        if previous.zip(steps.get(index + 1)).is_some_and(|(previous, next)| only_repeats(previous, step, next)) {
+            continue;
+        }
         let is_same_command = step.has_running_query
             && command_caption.is_some_and(|caption| caption.position() == step.caption.position());
         let moves_on = precedes_command && !step.has_chosen_figure;
@@ -55,6 +58,12 @@ pub(super) fn pair(steps: &[Step]) -> Vec<(String, &Step)> {
         sections.push((html, step));
     }
     sections
+}
+
+/// Returns whether a step has nothing but the previous step's picture and the next step's caption.
+fn only_repeats(previous: &Step, step: &Step, next: &Step) -> bool {
+    let has_news = [&step.answers, &step.form, &step.results].iter().any(|html| !html.is_empty());
+    step.has_chosen_figure && !has_news && step.body == previous.body && step.caption == next.caption
 }
 
 /// Returns whether a step that is left without captions and results can be dropped, because it shows nothing new. This

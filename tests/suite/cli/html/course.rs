@@ -70,6 +70,14 @@ mod slow {
             assert_no_terminal_hints(&page);
         }
 
+        let tour = lecture.read("site/tour.html");
+        assert_eq!(tour.matches("How do you get there?").count(), 1);
+        assert_contains(&tour, "Start with the closest nodes that you know");
+        assert_contains(&tour, "that they named");
+        let scale = lecture.read("site/scale.html");
+        let second_lookup = sections(&scale).into_iter().find(|step| step.contains("starts again at"));
+        assert_contains(second_lookup.expect("the lesson has a second lookup"), "closest water");
+
         #[cfg(unix)]
         if let Some(mut browser) = Browser::start(lecture.dir.path()) {
             let site = lecture.dir.path().join("site");
