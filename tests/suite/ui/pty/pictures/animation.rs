@@ -20,7 +20,7 @@ pub(super) struct Animation {
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 enum Layer {
     Background,
-    Text,
+    Foreground,
 }
 
 impl Layer {
@@ -28,9 +28,12 @@ impl Layer {
     fn from_line(line: &str) -> Option<Self> {
         if line.starts_with("<rect x") {
             Some(Self::Background)
-        } else if line.starts_with("<text") {
-            Some(Self::Text)
+        } else if line.starts_with("<text") || line.starts_with("<path") {
+            Some(Self::Foreground)
         } else {
+            let is_shared =
+                ["<svg", "<style>", "<rect width=\"100%\"", "</svg>"].iter().any(|tag| line.starts_with(tag));
+            assert!(is_shared, "unknown element: {line}");
             None
         }
     }
@@ -130,4 +133,12 @@ fn only_changing_elements_are_animated() {
     ] {
         assert!(svg.contains(expected), "expected {expected:?} in:\n{svg}");
     }
+}
+
+#[test]
+#[should_panic = "unknown element: <circle/>"]
+fn unknown_element_is_not_dropped() {
+    let mut animation = Animation::default();
+    animation.push("<svg>\n<path/>\n<circle/>\n</svg>\n".to_owned(), Duration::from_secs(1));
+    animation.render();
 }
