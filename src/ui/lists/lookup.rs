@@ -1,12 +1,12 @@
 //! Sorts the peers of a lookup.
 
-use std::cmp::Reverse;
+use std::{cmp::Reverse, time::Duration};
 
 use strum::VariantArray;
 
 use super::sort::SortColumn;
 use crate::ui::Sort;
-use kadscope_engine::{dht::Timestamp, state::queries::lookup::LookupPeer};
+use kadscope_engine::state::queries::lookup::LookupPeer;
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default, VariantArray)]
 pub enum LookupColumn {
@@ -15,7 +15,7 @@ pub enum LookupColumn {
     Distance,
     /// The time at which the request started.
     Start,
-    /// The time that the request took.
+    /// The time that the requests to the peer took.
     Duration,
 }
 
@@ -32,10 +32,10 @@ pub(crate) fn sort<'a, T>(
     rows: &mut [T],
     peer_of: impl Fn(&T) -> Option<&'a LookupPeer>,
     sort: Sort<LookupColumn>,
-    lookup_end: Timestamp,
+    duration_of: impl Fn(&LookupPeer) -> Option<Duration>,
 ) {
     let start = |row: &T| peer_of(row)?.requested_at;
-    let duration = |row: &T| Some(peer_of(row)?.completed_at.unwrap_or(lookup_end).since(start(row)?));
+    let duration = |row: &T| duration_of(peer_of(row)?);
     match sort.column {
         LookupColumn::Distance => return sort.reverse_if_needed(rows),
         LookupColumn::Start => rows.sort_by_key(start),

@@ -226,13 +226,14 @@ impl Ui {
                 self.guess().into_iter().flat_map(|guess| guess.choices_by_name(demo)).map(Row::Peer).collect()
             }
             Some(Page::Query(id)) => {
-                let Some(shown) = state.queries.get(*id).and_then(|query| query.lookup()) else { return Vec::new() };
+                let Some(query) = state.queries.get(*id) else { return Vec::new() };
+                let Some(shown) = query.lookup() else { return Vec::new() };
                 let mut peers: Vec<_> = shown.peers.values().rev().collect();
                 lookup::sort(
                     &mut peers,
                     |peer| Some(*peer),
                     self.navigation.lookup_sort,
-                    shown.ended.unwrap_or(self.now),
+                    |peer| query.time_spent_on(shown, peer, self.now),
                 );
                 peers.into_iter().map(|peer| Row::Peer(peer.id)).collect()
             }

@@ -362,7 +362,7 @@ async fn unreachable_nodes_can_publish_but_are_in_no_routing_table() {
     network.assert_succeeds(&format!("be {node_index}"), "switched").await;
     network.assert_succeeds("put tea green", "Stored on the 4 closest").await;
     network.assert_succeeds("kill closest:2", "stopped").await;
-    network.assert_succeeds("get tea", "requests failed, because their nodes had stopped").await;
+    network.assert_succeeds("get tea", "did not respond, because ").await;
 }
 
 #[tokio::test(flavor = "multi_thread")]

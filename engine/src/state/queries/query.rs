@@ -247,6 +247,13 @@ impl Query {
         }
     }
 
+    /// Returns how long the query waited for a peer of `lookup`: to connect, to respond, and to store the record.
+    pub fn time_spent_on(&self, lookup: &Lookup, peer: &LookupPeer, now: Timestamp) -> Option<Duration> {
+        let periods =
+            [peer.request_period(lookup.ended, now)?].into_iter().chain(peer.store_period(self.finished, now));
+        Some(periods.map(|period| period.end.since(period.start)).sum())
+    }
+
     /// Returns the number of requests, without those that store the record.
     pub fn lookup_requests(&self) -> u32 {
         self.requests.saturating_sub(self.store_requests)

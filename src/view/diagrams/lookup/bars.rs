@@ -13,10 +13,10 @@ use ratatui::text::Span;
 use super::status::{Status, describe_problem};
 use crate::view::{Scene, widgets::text};
 use kadscope_engine::{
-    dht::{PEER_TIMEOUT, Timestamp},
+    dht::Timestamp,
     state::{
         Lookup, Query,
-        queries::lookup::{LookupPeer, PeerStage, StoreStatus},
+        queries::lookup::{LookupPeer, PeerStage, Period, StoreStatus},
     },
 };
 
@@ -32,7 +32,9 @@ pub(super) struct Bars<'a> {
 
 impl<'a> Bars<'a> {
     pub(super) fn new(scene: &'a Scene<'a>, query: &'a Query, lookup: &'a Lookup) -> Self {
-        let periods = |peer| [period(lookup, peer, scene.now), store_period(query, peer, scene.now)];
+        let periods = |peer: &LookupPeer| {
+            [peer.request_period(lookup.ended, scene.now), peer.store_period(query.finished, scene.now)]
+        };
         let axis = Axis::new(lookup.peers.values().flat_map(periods).flatten());
         Self { scene, query, lookup, axis }
     }
@@ -51,14 +53,9 @@ impl<'a> Bars<'a> {
         fitting.map(|end| format!("0{end:>0$}", width - 1)).unwrap_or_default()
     }
 
-    /// Returns how long the lookup waited for a peer.
-    pub(super) fn duration(&self, peer: &LookupPeer) -> Option<Duration> {
-        period(self.lookup, peer, self.scene.now).map(|period| period.end.since(period.start))
-    }
-
     pub(super) fn spans(&self, peer: &LookupPeer, status: &Status, width: usize) -> Vec<Span<'static>> {
         let Scene { theme, now, .. } = *self.scene;
-        let Some(period) = period(self.lookup, peer, now) else { return Vec::new() };
+        let Some(period) = peer.request_period(self.lookup.ended, now) else { return Vec::new() };
         let column = |time: Timestamp| self.axis.column(time, width);
         let start = column(period.start).min(width.saturating_sub(1));
         let mut end = column(period.end).max(start + 1);
@@ -74,7 +71,7 @@ impl<'a> Bars<'a> {
             Span::styled("━".repeat(end - sent), request_style),
         ];
 
-        if let Some(store) = store_period(self.query, peer, now) {
+        if let Some(store) = peer.store_period(self.query.finished, now) {
             let store_start = column(store.start).min(width.saturating_sub(1)).max(end);
             let store_end = column(store.end).max(store_start + 1);
             let has_failed = matches!(peer.store_status, Some(StoreStatus::Failed | StoreStatus::NotSent));
@@ -99,26 +96,6 @@ impl<'a> Bars<'a> {
         }
         spans
     }
-}
-
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
-struct Period {
-    start: Timestamp,
-    end: Timestamp,
-}
-
-/// Returns the time during which the lookup waited for a peer.
-fn period(lookup: &Lookup, peer: &LookupPeer, now: Timestamp) -> Option<Period> {
-    let start = peer.requested_at?;
-    let end = peer.completed_at.unwrap_or_else(|| now.min(start.after(PEER_TIMEOUT)));
-    Some(Period { start, end: end.min(lookup.ended.unwrap_or(end)).max(start) })
-}
-
-/// Returns the time that the request to store the record at a peer took, including any dial.
-fn store_period(query: &Query, peer: &LookupPeer, now: Timestamp) -> Option<Period> {
-    let start = peer.store_started_at?;
-    let end = peer.store_completed_at.unwrap_or(now).min(query.finished.unwrap_or(now));
-    Some(Period { start, end: end.max(start) })
 }
 
 /// The time axis. It skips the time in which no request was open, such as the pauses between steps.

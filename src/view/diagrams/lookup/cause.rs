@@ -179,7 +179,7 @@ fn waited_for(scene: &Scene, peer: &LookupPeer) -> Duration {
 }
 
 /// Says whom a lookup is waiting for, or waited for.
-pub(super) fn explain_delay(scene: &Scene, lookup: &Lookup) -> Option<String> {
+pub(super) fn explain_delay(scene: &Scene, query: &Query, lookup: &Lookup) -> Option<String> {
     let peers = delaying_peers(scene, lookup);
     let longest = lookup.peer(peers.first()?)?;
     let names = if peers.len() > names::MAX_NAMED {
@@ -188,16 +188,19 @@ pub(super) fn explain_delay(scene: &Scene, lookup: &Lookup) -> Option<String> {
         names::in_sentence(scene, &peers)
     };
 
+    // The headline of a search for a peer already says if that peer did not respond.
+    let is_said = query.target_peer.is_some_and(|target| peers.contains(&target));
+    let reason = if is_said { "" } else { ", which did not respond in time" };
     let seconds = waited_for(scene, longest).as_secs();
     Some(if lookup.ended.is_none() {
         format!("Waiting for {names}: no response after {seconds} s.")
     } else if lookup.left_behind.is_empty() {
         let end = longest.completed_at.or(lookup.ended)?.min(lookup.ended?);
         let waited = text::format_short_duration(end.since(longest.requested_at?).min(PEER_TIMEOUT));
-        format!("It waited {waited} for {names}, which did not respond in time.")
+        format!("It waited {waited} for {names}{reason}.")
     } else if peers.iter().filter_map(|peer| lookup.peer(peer)).all(LookupPeer::has_responded_late) {
         format!("It did not wait for {names}, which {} too slow.", inflect(peers.len(), "was", "were"))
     } else {
-        format!("It went on without {names}, which did not respond in time.")
+        format!("It went on without {names}{reason}.")
     })
 }

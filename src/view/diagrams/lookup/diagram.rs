@@ -74,6 +74,8 @@ pub(crate) struct Diagram<'a> {
     entries: Vec<Entry<'a>>,
     layout: Layout,
     hashes: Hashes,
+    /// Whether the rows whose hashes would look like the key's give the length of their shared prefix instead.
+    shows_prefix_lengths: bool,
     path: Path,
     bars: Bars<'a>,
 }
@@ -177,12 +179,15 @@ impl<'a> Diagram<'a> {
             layout = layout.into_timeline(size.width.into());
         }
 
+        let hashes = Hashes::new(layout.hash.len() / GROUP_WIDTH, wanted_bits, state.id_bits);
+        let lookalikes = shown().filter(|row| hashes.hides_distance(&row.distance)).count();
         Self {
             scene,
             query,
             lookup,
             guess,
-            hashes: Hashes::new(layout.hash.len() / GROUP_WIDTH, wanted_bits, state.id_bits),
+            hashes,
+            shows_prefix_lengths: lookalikes > 1 && guess.is_none() && state.short_ids().is_none(),
             path: Path::new(&entries, &rows.path),
             bars: Bars::new(scene, query, lookup),
             rows,
@@ -317,6 +322,11 @@ impl<'a> Diagram<'a> {
             .map(|decision| decision.bit);
 
         let shared = position.common_prefix(&self.lookup.target);
+        if self.shows_prefix_lengths && row.is_some_and(|row| self.hashes.hides_distance(&row.distance)) {
+            let wordings = [format!("{shared} bits match"), format!("{shared} bits")];
+            let fitting = wordings.into_iter().find(|wording| wording.len() < self.layout.hash.len());
+            return pen.left(&self.layout.hash, &fitting.unwrap_or_default(), theme.strong);
+        }
         let style_of = |bit: u16| match bit {
             _ if Some(bit) == deciding_bit => theme.badge.patch(theme.active),
             _ if is_key => theme.mark.patch(theme.strong),
@@ -381,7 +391,7 @@ impl<'a> Diagram<'a> {
         if layout.bar_width() > 0 {
             pen.print(layout.bars.start, &self.bars.spans(peer, &row.status, layout.bar_width()));
         }
-        if let Some(duration) = self.bars.duration(peer) {
+        if let Some(duration) = self.query.time_spent_on(self.lookup, peer, scene.now) {
             pen.right(&layout.time, &text::format_short_duration(duration), referrer_style);
         }
     }

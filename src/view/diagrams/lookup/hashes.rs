@@ -5,7 +5,7 @@ use std::{collections::BTreeSet, iter};
 
 use ratatui::{style::Style, text::Span};
 
-use kadscope_engine::dht::{IdSpace, Position};
+use kadscope_engine::dht::{Distance, IdSpace, Position};
 
 const GROUP_BITS: u16 = 4;
 /// The columns of one group, with the blank that follows it.
@@ -70,6 +70,11 @@ impl Hashes {
         }
         groups.retain(|group| group * GROUP_BITS < id_bits);
         Self { groups, id_bits }
+    }
+
+    /// Returns whether a hash at this distance from the key first differs from it beyond the bits that are shown.
+    pub(super) fn hides_distance(&self, distance: &Distance) -> bool {
+        self.groups.last().is_some_and(|last| distance.leading_zeros() >= (last + 1) * GROUP_BITS)
     }
 
     /// Returns the bits of a position, each in the style that `style_of` returns for its index.

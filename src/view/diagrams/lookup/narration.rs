@@ -75,8 +75,8 @@ fn result_and_reason(scene: &Scene, query: &Query, lookup: &Lookup) -> Vec<Span<
         return [Span::styled(headline, style)].into_iter().chain(detail.map(Span::raw)).collect();
     }
 
-    let delay =
-        cause::explain_delay(scene, lookup).filter(|_| scene.state.paused.is_none() && !breaks_rule(scene, query));
+    let delay = cause::explain_delay(scene, query, lookup)
+        .filter(|_| scene.state.paused.is_none() && !breaks_rule(scene, query));
     let explanation = delay.map_or_else(|| progress(scene, query, lookup), |delay| Span::styled(delay, theme.strong));
     headline.map(|headline| Span::styled(headline, style)).into_iter().chain([explanation]).collect()
 }
@@ -396,7 +396,7 @@ fn is_left_out_as_provider(scene: &Scene, query: &Query) -> bool {
 }
 
 fn explain_end(query: &Query, lookup: &Lookup, end: LookupEnd) -> String {
-    let unresponsive = cause::unresponsive_closest(lookup).len();
+    let unresponsive = cause::unresponsive_closest(lookup);
     match end {
         _ if !lookup.left_behind.is_empty() => {
             format!("The lookup ended without waiting for {}.", pluralize(lookup.left_behind.len(), "peer"))
@@ -410,8 +410,8 @@ fn explain_end(query: &Query, lookup: &Lookup, end: LookupEnd) -> String {
             format!("With fewer than {} (k) peers, every record belongs on all of them.", lookup.num_results)
         }
         LookupEnd::NoPeersLeft => "The lookup ended because it had queried every known peer.".to_owned(),
-        LookupEnd::ClosestResponded if unresponsive > 0 => {
-            format!("{} did not respond.", pluralize(unresponsive, "close peer"))
+        LookupEnd::ClosestResponded if unresponsive.iter().any(|peer| Some(*peer) != query.target_peer) => {
+            format!("{} did not respond.", pluralize(unresponsive.len(), "close peer"))
         }
         LookupEnd::ClosestResponded if has_missed_closest_node(query, lookup) => {
             format!("The lookup ended when {} that it knew of had responded.", final_peers(lookup))

@@ -131,15 +131,13 @@ impl<'a> Rows<'a> {
         rows.mark_causes(scene, query, lookup);
         rows.add_missed_nodes(scene, query, distance_to, boundary);
         if !Self::lists_all_peers(scene) {
+            rows.peers.retain(|row| row.importance >= Importance::Cause || row.status.mark != Mark::NotNeeded);
             rows.peers.retain(|row| query.finished.is_none() || row.importance != Importance::Unqueried);
             for row in rows.peers.iter_mut().filter(|row| row.importance == Importance::Unqueried) {
                 row.importance = Importance::Idle;
             }
         }
-        rows.sort(scene, lookup);
-        if scene.ui.top_page().is_none() {
-            rows.peers.retain(|row| row.importance >= Importance::Cause || row.status.mark != Mark::NotNeeded);
-        }
+        rows.sort(scene, query, lookup);
         rows.mark_providers(scene, query);
         let unranked = || rows.peers.iter().filter(|row| row.is_below_divider && row.rank.is_none());
         rows.needs_long_label = unranked().next().is_some();
@@ -156,7 +154,7 @@ impl<'a> Rows<'a> {
         (self.failure_count > 0).then(|| format!("{} that did not{verb}", self.failure_count))
     }
 
-    /// Returns whether to list even the candidates that were never queried and are not among the closest. In a large
+    /// Returns whether to list even the peers that were never queried, or whose response was not needed. In a large
     /// network, they would only distract, so only the query's page lists them.
     fn lists_all_peers(scene: &Scene) -> bool {
         scene.ui.top_page().is_some() || scene.small_network_size().is_some() || scene.demo.ids.is_some()
@@ -279,10 +277,10 @@ impl<'a> Rows<'a> {
         }
     }
 
-    fn sort(&mut self, scene: &Scene, lookup: &Lookup) {
+    fn sort(&mut self, scene: &Scene, query: &Query, lookup: &Lookup) {
         let sort = scene.ui.lookup_sort();
         self.peers.sort_by_key(|row| Reverse(row.distance));
-        order::sort(&mut self.peers, |row| row.peer, sort, lookup.ended.unwrap_or(scene.now));
+        order::sort(&mut self.peers, |row| row.peer, sort, |peer| query.time_spent_on(lookup, peer, scene.now));
 
         let is_farthest_first = sort.is_ascending(LookupColumn::Distance) == Some(false);
         if !is_farthest_first {

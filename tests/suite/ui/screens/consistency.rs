@@ -4,6 +4,7 @@ use std::collections::HashSet;
 
 use fastrand::Rng;
 use kadscope_engine::{
+    format::format_peer_count,
     glossary::GLOSSARY,
     state::{Query, demo::LifecycleState},
 };
@@ -218,8 +219,8 @@ fn check_counts(world: &World, query: &Query) {
     assert_eq!(count_before(row, row_label), count(" failed"), "{row}\n{counts}");
 
     let result = query.format_result().unwrap_or_default();
-    if result.contains(" requests failed") {
-        assert_shows(&result, &format!("{} of {} requests failed", count(" failed"), count(" attempted")));
+    if result.contains(" did not respond, because") {
+        assert_shows(&result, &format!(". {} did not respond", format_peer_count(count(" failed"))));
     } else if query.values.is_empty() && matches!(query.kind, Kind::Get | Kind::Closest) && query.responses > 0 {
         assert_eq!(count_before(&result, " failed"), count(" failed"), "{result}\n{counts}");
     }

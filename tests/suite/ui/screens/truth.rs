@@ -15,6 +15,7 @@ mod claims;
 mod evidence;
 mod late;
 mod network;
+mod numbers;
 mod peers;
 mod providers;
 mod random;

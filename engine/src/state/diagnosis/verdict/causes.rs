@@ -12,7 +12,7 @@ use crate::{
     dht::{Kind, MAX_K, RegionPutSummary},
     event::{Verdict, verdict::OutcomeCode},
     format::{Message, format_short_duration, inflect, pluralize},
-    state::{Query, State, diagnosis::program::ExpiryReport, queries::lookup::LookupCounts},
+    state::{Query, State, diagnosis::program::ExpiryReport},
 };
 
 /// How long a lookup must have waited for unresponsive peers before the delay is explained.
@@ -75,16 +75,15 @@ fn describe_region_store(query: &Query) -> Option<String> {
     Some(format!("Also {action} {acknowledged} of {found} other {noun} in {region}{caveat}"))
 }
 
-/// Describes the failed requests of a successful `get` in a demo network. Other verdicts already list their failures.
+/// Counts the peers that failed a successful `get` in a demo network. Other verdicts already list their failures.
 fn describe_stale_entries(query: &Query, state: &State) -> Option<String> {
     if query.kind != Kind::Get || query.values.is_empty() || !state.session.is_demo() {
         return None;
     }
 
-    let LookupCounts { requests, failures, .. } = query.counts(query.finished?);
-    (failures > 0).then(|| {
-        format!("{failures} of {requests} requests failed, because their nodes had stopped or were unreachable")
-    })
+    let failures = query.counts(query.finished?).failures as usize;
+    let cause = inflect(failures, "it had stopped or was unreachable", "they had stopped or were unreachable");
+    (failures > 0).then(|| format!("{} did not respond, because {cause}", pluralize(failures, "peer")))
 }
 
 /// Names a peer that could not be reached because it announces only loopback addresses, or is behind a router.
@@ -112,8 +111,16 @@ fn describe_delay(query: &Query, state: &State) -> Option<Message> {
     let unresponsive = Message::list(&breakdown.unresponsive_peers, MAX_LISTED_PEERS, 0);
     // The direct requests that follow the lookup are not part of this time.
     let took = if query.kind.asks_each() { "The lookup took" } else { "Took" };
-    let took = Message::from(format!("{took} {} because ", format_short_duration(elapsed)));
-    Some((took + unresponsive + " did not respond").into_cause())
+    let took = Message::from(format!("{took} {}", format_short_duration(elapsed)));
+    // An earlier sentence of the result may already have said that these peers did not respond.
+    let is_said = query.target_peer.is_some_and(|target| breakdown.unresponsive_peers.contains(&target))
+        || describe_stale_entries(query, state).is_some();
+    let delay = if is_said {
+        took + " waiting for " + unresponsive
+    } else {
+        took + " because " + unresponsive + " did not respond"
+    };
+    Some(delay.into_cause())
 }
 
 /// Describes when a tapped program's own copy expired, if its `get` found nothing.

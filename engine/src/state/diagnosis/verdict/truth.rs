@@ -30,9 +30,6 @@ pub(super) fn compare_with_truth(query: &Query, state: &State) -> Option<Message
 
     let score = score_query(query, state).filter(|score| score.closest_count > 0)?;
     let sentence = match query.kind {
-        Kind::Get if has_found_all_copies(query, &score) => {
-            return Some(Message::from(compare_get(query, state, &score)).into_confirmation());
-        }
         Kind::Get => Some(compare_get(query, state, &score)),
         Kind::Providers => compare_providers(query, &score.without_providers(query, &state.session.peer)),
         Kind::Copies | Kind::ProviderCopies | Kind::Closest if query.responses > 0 => Some(format!(
@@ -43,13 +40,30 @@ pub(super) fn compare_with_truth(query: &Query, state: &State) -> Option<Message
         kind if kind.stores() => compare_store(query, state, &score),
         _ => None,
     };
-    sentence.map(Message::from)
+    let message = Message::from(sentence?);
+    Some(if has_missed_nothing(query, state) { message.into_confirmation() } else { message })
 }
 
-fn has_found_all_copies(query: &Query, score: &QueryScore) -> bool {
-    let [found] = &query.values[..] else { return false };
-    let peer_count = found.holders.iter().flatten().count();
-    peer_count > 0 && peer_count == score.holders && found.holders.contains(&None) == score.is_local_holder
+/// Returns whether a `get` or `providers` has found every copy that a lookup should find.
+fn has_missed_nothing(query: &Query, state: &State) -> bool {
+    let (Some(truth), Some(lookup)) = (&query.truth, query.lookup()) else { return false };
+    let local_peer = state.session.peer;
+    match (query.kind, &query.values[..]) {
+        (Kind::Get, [found]) if !query.is_found_only_locally() => {
+            let found_on: Vec<PeerId> = found.holders.iter().map(|holder| holder.unwrap_or(local_peer)).collect();
+            let missed: Vec<&PeerId> = truth.holders.iter().filter(|holder| !found_on.contains(holder)).collect();
+            // One copy may lie off the lookup's way, because the publisher keeps its own.
+            missed.len() <= 1
+                && missed.iter().all(|holder| !truth.closest.contains(holder))
+                && found_on.iter().all(|holder| truth.holders.contains(holder))
+        }
+        (Kind::Providers, _) if !query.providers.is_empty() && describe_stopped_providers(query).is_none() => {
+            let mut others = truth.holders.iter().filter(|holder| **holder != local_peer).peekable();
+            others.peek().is_some()
+                && others.all(|holder| query.providers.contains(holder) || lookup.has_response_from(holder))
+        }
+        _ => false,
+    }
 }
 
 fn compare_get(query: &Query, state: &State, score: &QueryScore) -> String {

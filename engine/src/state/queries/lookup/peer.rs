@@ -79,6 +79,13 @@ pub struct LookupPeer {
     pub store_completed_at: Option<Timestamp>,
 }
 
+/// The time during which a request was open.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
+pub struct Period {
+    pub start: Timestamp,
+    pub end: Timestamp,
+}
+
 /// The reason why a lookup ended.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum LookupEnd {
@@ -134,6 +141,20 @@ impl LookupPeer {
     /// Returns whether the request to the peer has not been sent, because no connection was made.
     pub fn was_only_dialed(&self) -> bool {
         self.requested_at.is_some() && self.sent_at.is_none() && self.stage != PeerStage::Responded
+    }
+
+    /// Returns the time during which the lookup waited for the peer.
+    pub fn request_period(&self, lookup_end: Option<Timestamp>, now: Timestamp) -> Option<Period> {
+        let start = self.requested_at?;
+        let end = self.completed_at.unwrap_or_else(|| now.min(start.after(PEER_TIMEOUT)));
+        Some(Period { start, end: end.min(lookup_end.unwrap_or(end)).max(start) })
+    }
+
+    /// Returns the time that the request to store the record took, including any dial.
+    pub fn store_period(&self, query_end: Option<Timestamp>, now: Timestamp) -> Option<Period> {
+        let start = self.store_started_at?;
+        let end = self.store_completed_at.unwrap_or(now).min(query_end.unwrap_or(now));
+        Some(Period { start, end: end.max(start) })
     }
 
     /// Returns whether kad is still waiting for the peer's response. It gives up after ten seconds.
