@@ -12,7 +12,7 @@ use kadscope_engine::{
     state::{
         DemoNetwork, Query, State,
         demo::LifecycleState,
-        records::holders::{Holders, Providers, Subject},
+        records::holders::{Changes, Holders, Providers, Subject},
     },
 };
 
@@ -92,11 +92,8 @@ impl<'a> Scene<'a> {
         self.state.providers(key, self.ui.oracle(self.demo), self.now)
     }
 
-    /// Returns whether a demo node has stopped since `query` began, even if it has been restarted.
-    pub(super) fn has_stopped_since(&self, peer: &PeerId, query: &Query) -> bool {
-        let was_gone = self.state.peers.get(peer).is_some_and(|peer| peer.gone_at > Some(query.started));
-        let was_stopped = self.demo.exists() && was_gone;
-        self.is_stopped(peer) || was_stopped
+    pub(super) fn changes_since(&self, query: &Query, holders: &Holders) -> Changes {
+        self.state.changes_since(query, holders, self.ui.oracle(self.demo), self.now)
     }
 
     /// Returns `hint`, a text about keyboard shortcuts. On an exported web page, where the shortcuts do not work,

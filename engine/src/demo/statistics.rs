@@ -233,7 +233,7 @@ fn apply_store_event(
             update_expiry(key, None, None);
         }
         NodeEvent::ProviderAdded(record) => {
-            demo.set_provider_holder(node_index, &record.key, record.peer, true);
+            demo.on_provider_added(node_index, &record.key, record.peer, collector.clock.now());
             update_expiry(&record.key, Some(record.peer), record.expires_in);
         }
         NodeEvent::ProviderExpired { key, peer, .. } => {

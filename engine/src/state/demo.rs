@@ -81,6 +81,8 @@ struct Holders {
     nodes: BTreeMap<NodeIndex, HeldCopy>,
     /// The fingerprint of the value that was published last.
     latest_value: Option<u64>,
+    /// When a different value was last published, or a new provider announced the key.
+    changed_at: Option<Timestamp>,
     /// The logical time at which the first of the nodes received the record.
     first_stored_at: u64,
 }
@@ -385,7 +387,12 @@ impl DemoNetwork {
             self.lost_records.remove(&record);
             let holders = self.holders.entry(record).or_insert_with(|| {
                 self.logical_clock += 1;
-                Holders { nodes: BTreeMap::new(), latest_value: None, first_stored_at: self.logical_clock }
+                Holders {
+                    nodes: BTreeMap::new(),
+                    latest_value: None,
+                    changed_at: None,
+                    first_stored_at: self.logical_clock,
+                }
             });
             holders.nodes.entry(node_index).or_insert_with(|| {
                 node.record_count += 1;
@@ -410,6 +417,9 @@ impl DemoNetwork {
         let fingerprint = Some(BuildHasherDefault::<DefaultHasher>::new().hash_one((record.size, &record.value)));
         let sender = record.from.unwrap_or(self.nodes[node_index].peer);
         let published_at = if record.publisher.is_none_or(|publisher| publisher == sender) {
+            if holders.latest_value != fingerprint {
+                holders.changed_at = Some(now);
+            }
             holders.latest_value = fingerprint;
             self.logical_clock += 1;
             self.logical_clock
@@ -442,6 +452,20 @@ impl DemoNetwork {
     /// Returns when a node's copy of a value expires. The publisher's copy never does, and recordings do not say.
     pub fn value_expiry(&self, node_index: NodeIndex, key: &Key) -> Option<Timestamp> {
         self.holders.get(&(RecordKind::Value, key.clone()))?.nodes.get(&node_index)?.expires_at
+    }
+
+    /// Records that a node has stored a provider record.
+    pub fn on_provider_added(&mut self, node_index: NodeIndex, key: &Key, provider: PeerId, now: Timestamp) {
+        let is_new = self.provider_holders(key, &provider).next().is_none();
+        self.set_provider_holder(node_index, key, provider, true);
+        if is_new && let Some(holders) = self.holders.get_mut(&(RecordKind::Provider, key.clone())) {
+            holders.changed_at = Some(now);
+        }
+    }
+
+    /// Returns when a key last got a different value, or a new provider.
+    pub fn changed_at(&self, kind: RecordKind, key: &Key) -> Option<Timestamp> {
+        self.holders.get(&(kind, key.clone()))?.changed_at
     }
 
     /// Sets whether a node holds the record of one particular provider of a key.

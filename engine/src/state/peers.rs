@@ -290,7 +290,7 @@ impl Peers {
             buckets.iter().flat_map(|bucket| &bucket.entries).map(|entry| entry.peer).collect();
         let previous = mem::take(&mut self.in_table);
         for id in previous.symmetric_difference(&in_table) {
-            self.update(*id, |peer| peer.is_in_table = in_table.contains(id));
+            self.update(*id, |peer| peer.set_in_table(in_table.contains(id)));
         }
         self.in_table = in_table;
     }
@@ -301,7 +301,7 @@ impl Peers {
         } else {
             self.in_table.remove(&id);
         }
-        self.update(id, |peer| peer.is_in_table = is_in_table);
+        self.update(id, |peer| peer.set_in_table(is_in_table));
     }
 
     /// Forgets a peer's mDNS announcement, and removes the peer if it is not known in any other way.
@@ -374,6 +374,8 @@ impl Peers {
         self.upsert(id, now, |peer| {
             peer.status = PeerStatus::Known;
             peer.failed_at = match failure {
+                // Nobody redials such a peer, so nothing would ever end its silence.
+                _ if !peer.is_in_table => None,
                 Failure::TimedOut => Some(now),
                 // A silent peer stays silent, because libp2p also reports a QUIC timeout as a close by the peer.
                 Failure::ClosedThere => peer.failed_at,

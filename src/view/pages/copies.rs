@@ -19,14 +19,14 @@ use crate::{
     },
 };
 use kadscope_engine::{
-    dht::{Key, SignedValue, TAIL, Timestamp},
+    dht::{Key, PeerId, SignedValue, TAIL, Timestamp},
     event::{CopyStatus, PeerCopy, ProviderStatus, RecordKind},
     format::preview_value_with_limit,
     state::{
         Peer, Query,
         records::{
             copies::{CopyRounds, RoundResult, RoundSummary},
-            holders::Subject,
+            holders::{Holding, Subject},
         },
     },
 };
@@ -81,7 +81,8 @@ pub(crate) fn write(page: &mut PageWriter, scene: &Scene, key: &Key, kind: Recor
     }
     page.blank_line();
 
-    let columns = peer_columns(scene, rounds, best_value, page.width);
+    let lost = lost_copies(scene, rounds);
+    let columns = peer_columns(scene, rounds, best_value, &lost, page.width);
     let table_width = to_u16(page.width).saturating_sub(1);
     let indented = |line: Line<'static>| std::iter::once(Span::raw(" ")).chain(line.spans).collect::<Line>();
     page.line(indented(columns.titles(table_width, scene.theme.quiet)));
@@ -138,11 +139,21 @@ fn write_history(page: &mut PageWriter, scene: &Scene, rounds: &CopyRounds) {
     page.field_line("rounds", chart);
 }
 
+/// Returns the peers of the last round that are no longer known to hold what they returned.
+fn lost_copies(scene: &Scene, rounds: &CopyRounds) -> Vec<PeerId> {
+    let holders = scene.holders(Subject::new(rounds.kind, &rounds.key));
+    let query = scene.state.queries.get(rounds.latest.query);
+    let is_replaced = query.is_some_and(|query| scene.changes_since(query, &holders).is_value_replaced);
+    let peers = rounds.latest.copies.closest.iter().map(|copy| copy.peer);
+    peers.filter(|peer| is_replaced || !matches!(holders.get(peer), Holding::Copy | Holding::OtherValue)).collect()
+}
+
 /// Returns the columns of the table of closest peers. Each row is a peer's result and the peer's rank by distance.
 fn peer_columns<'a>(
     scene: &'a Scene<'a>,
     rounds: &'a CopyRounds,
     best_value: Option<&'a [u8]>,
+    lost: &'a [PeerId],
     width: usize,
 ) -> Columns<'a, (&'a PeerCopy, usize)> {
     let theme = scene.theme;
@@ -163,11 +174,15 @@ fn peer_columns<'a>(
         })
         .with(
             Column::text("result").title(result_title).width(if rounds.kind == RecordKind::Provider { 15 } else { 13 }),
-            move |(copy, _), _| Line::styled(mark(copy).label(rounds.kind), mark_span(scene, mark(copy)).style),
+            move |(copy, _), _| match mark(copy) {
+                CopyStatus::Has if lost.contains(&copy.peer) => Line::raw("  had it"),
+                status => Line::styled(status.label(rounds.kind), mark_span(scene, status).style),
+            },
         )
-        .with(Column::text("expiry").title(expiry_title).width(8), |(copy, _), _| {
+        .with(Column::text("expiry").title(expiry_title).width(8), move |(copy, _), _| {
             match (&copy.value, copy.expires_in) {
                 (None, _) => Line::default(),
+                _ if lost.contains(&copy.peer) => Line::default(),
                 (Some(_), None) => Line::raw("unknown"),
                 (Some(_), Some(remaining)) => Line::raw(records::format_remaining(remaining)),
             }

@@ -31,7 +31,7 @@ use kadscope_engine::{
 };
 
 const NAME_WIDTH: usize = 18;
-const STATUS_WIDTH: usize = 13;
+const STATUS_WIDTH: usize = 15;
 /// The maximum number of peers that are listed by name when two tables are compared.
 const MAX_NAMED_PEERS: usize = 6;
 const MAP_HEIGHT: u16 = 18;

@@ -56,7 +56,7 @@ pub(super) fn make_room(areas: PaneAreas, scene: &Scene, window: Rect, needs_add
     let queries_height = queries::height_with_map(scene, areas.queries, window).unwrap_or(without_map);
     let address_height = if needs_address { peers::address_height(scene, width) } else { 0 };
     areas
-        .with_records(peers_heights, address_height, buckets::heights(scene, width))
+        .with_records(peers_heights, address_height, buckets::heights(scene, width), to_u16(state.records.len()))
         .with_requests(queries_height.max(MIN_QUERIES_HEIGHT))
 }
 

@@ -27,8 +27,9 @@ pub(crate) const TABLE_OVERHEAD: u16 = FRAME_HEIGHT + 1;
 /// The Peers pane keeps room for this many peers, even if the routing table below it needs more rows.
 const MIN_VISIBLE_PEERS: u16 = 3;
 const MIN_RECORDS_HEIGHT: u16 = TABLE_OVERHEAD + 1;
-/// The Peers pane gets rows for this node's address only if the preview of the records keeps this height.
-const MIN_RECORDS_HEIGHT_BESIDE_ADDRESS: u16 = TABLE_OVERHEAD + 4;
+/// The Peers pane gets rows for this node's address only if the preview of the records is empty, or keeps room for
+/// this many.
+const MIN_RECORDS_BESIDE_ADDRESS: u16 = 4;
 const MIN_REQUESTS_HEIGHT: u16 = TABLE_OVERHEAD + 6;
 /// In a window shorter than this, a script's card gets the rows of the footer and the rows that are usually reserved
 /// for notices.
@@ -219,7 +220,13 @@ impl PaneAreas {
     /// `peers` and `table` range from the minimum to the preferred heights of those two panes. Spare rows go first to
     /// the routing table, and then to the Peers pane. If enough rows remain, the Peers pane also gets `address` rows to
     /// show this node's address. The preview gets the rest.
-    pub(crate) fn with_records(mut self, peers: RangeInclusive<u16>, address: u16, table: RangeInclusive<u16>) -> Self {
+    pub(crate) fn with_records(
+        mut self,
+        peers: RangeInclusive<u16>,
+        address: u16,
+        table: RangeInclusive<u16>,
+        record_count: u16,
+    ) -> Self {
         let column = self.peers.union(self.buckets);
         let room = column.height.saturating_sub(MIN_RECORDS_HEIGHT);
         let table_height = room.saturating_sub(*peers.start()).min(*table.end());
@@ -228,9 +235,15 @@ impl PaneAreas {
         }
 
         let mut peers_height = (room - table_height).min(*peers.end());
-        let room_with_address = (column.height - table_height).saturating_sub(MIN_RECORDS_HEIGHT_BESIDE_ADDRESS);
+        let rest = column.height - table_height;
+        let room_with_address = rest.saturating_sub(TABLE_OVERHEAD + MIN_RECORDS_BESIDE_ADDRESS);
         if peers.start() + address <= room_with_address {
             peers_height = peers_height.max(room_with_address.min(peers.end() + address));
+        } else if record_count == 0 && peers.start() + address <= rest {
+            peers_height = peers_height.max(peers.start() + address);
+            if rest - peers_height < MIN_RECORDS_HEIGHT {
+                peers_height = rest;
+            }
         }
         let (peers, rest) = split_top(column, peers_height);
         self.peers = peers;

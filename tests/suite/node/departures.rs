@@ -41,7 +41,9 @@ async fn node_that_quits_has_left_until_it_returns() {
     let _node = join(&mut observer, |config| config.identity = identity).await;
     assert!(!has_left(&observer.state));
     assert_contains(&list_changes(&observer), "removed: left");
-    assert!(observer.state.notices.newest_first().any(|notice| notice.kind.text().contains("is back")));
+    let mut notices = observer.state.notices.newest_first().map(|notice| notice.kind.text());
+    let notice = notices.find(|text| text.contains("is back")).expect("the return should be reported");
+    assert!(!notice.contains(" at "), "{notice}");
 }
 
 /// Two nodes that discover each other through mDNS usually have two connections.

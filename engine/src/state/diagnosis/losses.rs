@@ -74,13 +74,10 @@ impl State {
         now: Timestamp,
     ) -> bool {
         let was_lost = self.peers.get(&peer).is_some_and(|peer| peer.lost_at.is_some());
-        // The source port of an inbound connection cannot be dialed, so only the host is shown.
-        let shown_address =
-            if direction == Direction::Out { address.clone() } else { address.iter().take(1).collect() };
         let has_changed = self.peers.on_connected(peer, direction, address, now);
 
         if was_lost && self.reports_losses() {
-            self.notices.add(NoticeKind::PeersReconnected { peers: vec![(peer, Some(shown_address))] }, now);
+            self.notices.add(NoticeKind::PeersReconnected { peers: vec![(peer, None)] }, now);
             self.record_reachability_change(peer, Change::Back, now);
             if self.buckets.bucket_containing(&peer).is_some() {
                 self.report_join(peer, now);

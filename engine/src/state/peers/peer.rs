@@ -184,6 +184,14 @@ impl Peer {
         Classification { sort_key: self.sort_key(), role, is_hidden: self.is_hidden(), is_silent: self.is_silent() }
     }
 
+    /// A disconnected peer that leaves the routing table is no longer redialed, and so stops being silent.
+    pub(super) fn set_in_table(&mut self, is_in_table: bool) {
+        if self.is_in_table && !is_in_table && self.status == PeerStatus::Known {
+            self.failed_at = None;
+        }
+        self.is_in_table = is_in_table;
+    }
+
     pub(super) fn set_source_if_unknown(&mut self, via: Via) {
         if self.sources.is_empty() {
             self.sources.insert(via);
@@ -245,6 +253,11 @@ impl Peer {
     /// Returns whether the peer has left, cannot be dialed, or no longer responds to pings.
     pub fn is_gone(&self) -> bool {
         self.status == PeerStatus::Unreachable || self.has_left() || self.misses_pings()
+    }
+
+    /// Returns whether the peer may be a server, and is not gone.
+    pub fn can_store(&self) -> bool {
+        self.is_server != Some(false) && !self.is_gone()
     }
 
     /// Returns whether the peer has sent nothing since this node gave up waiting for it, but is not lost yet.

@@ -6,6 +6,7 @@ use std::{
     time::{Duration, SystemTime},
 };
 
+use super::providers::FinalProviders;
 use super::{
     lookup::{LookupCounts, LookupEnd, LookupPeer, RuleViolation},
     target::TargetStatus,
@@ -120,6 +121,8 @@ pub struct Query {
     pub chosen: Option<ChosenValue>,
     /// The providers found. A long list is truncated when the query finishes.
     pub providers: BTreeSet<PeerId>,
+    /// What was known about the providers when the result was given.
+    pub final_providers: FinalProviders,
     /// The number of providers that were found but not kept.
     pub dropped_providers: usize,
     /// The number of providers without an address. kad counts them as queried peers, but no other count here does.
@@ -187,6 +190,7 @@ impl Query {
             origins: HashMap::new(),
             chosen: None,
             providers: BTreeSet::new(),
+            final_providers: FinalProviders::default(),
             dropped_providers: 0,
             providers_without_address: 0,
             lookups: vec![lookup],
@@ -245,6 +249,12 @@ impl Query {
         } else {
             lookup.next_peers(now)
         }
+    }
+
+    /// Returns the best value that a `get` or `copies` has found.
+    pub fn found_value(&self) -> Option<&[u8]> {
+        let checked = self.copies.as_ref().and_then(|copies| copies.best_value(&self.key, self.wall_clock_start));
+        checked.or_else(|| self.best_value().map(|(value, _)| value))
     }
 
     /// Returns how long the query waited for a peer of `lookup`: to connect, to respond, and to store the record.

@@ -3,11 +3,13 @@
 //! A holder has confirmed the value in question, and is not known to have lost it. A demo network knows the stores of
 //! its own nodes instead.
 
+mod changes;
 mod providers;
 mod sightings;
 #[cfg(test)]
 mod tests;
 
+pub use changes::Changes;
 pub use providers::{Providers, Provision};
 pub use sightings::Sightings;
 

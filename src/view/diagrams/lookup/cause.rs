@@ -8,8 +8,8 @@ use crate::view::{
     widgets::{names, text},
 };
 use kadscope_engine::{
-    dht::{Kind, PEER_TIMEOUT, PeerId},
-    event::verdict::OutcomeCode,
+    dht::{Failure, Kind, PEER_TIMEOUT, PeerId},
+    event::{StoreCheck, verdict::OutcomeCode},
     format::{inflect, pluralize},
     state::{
         Lookup, Peer, Query,
@@ -88,6 +88,25 @@ fn explain_unconfirmed_stores(scene: &Scene, query: &Query, recipients: &[PeerId
         format!("{} {} left.", names::in_sentence(scene, recipients), inflect(recipients.len(), "has", "have"))
     });
     (have_left || !query.stored_at.is_empty()).then(|| Cause { clause: "no copy is confirmed".to_owned(), detail })
+}
+
+/// Names the peers that were sent a value, and turned out not to have stored it.
+pub(super) fn explain_refusals(scene: &Scene, query: &Query, lookup: &Lookup) -> Option<String> {
+    let checks = query.store_checks.as_ref()?;
+    // A peer that lost its connection or missed the version has refused nothing.
+    let was_reached = |peer: &&LookupPeer| peer.failure != Some(Failure::Closed) && !query.unchecked.contains(&peer.id);
+    let found_with = |check: StoreCheck| -> Vec<PeerId> {
+        let reached = lookup.peers.values().filter(was_reached).map(|peer| peer.id);
+        reached.filter(|peer| checks.get(peer) == Some(&check) && !query.is_attacker(peer)).collect()
+    };
+
+    let empty = found_with(StoreCheck::Missing);
+    if !empty.is_empty() {
+        let cause = inflect(empty.len(), "its store may be full, or it", "their stores may be full, or they");
+        return Some(format!("{} refused it: {cause} cannot validate the key.", names::in_sentence(scene, &empty)));
+    }
+    let dissenting = found_with(StoreCheck::Different);
+    (!dissenting.is_empty()).then(|| format!("{} kept a different value.", names::in_sentence(scene, &dissenting)))
 }
 
 /// Says which fault of a demo network has kept all peers from responding, or else how many requests were sent.

@@ -5,6 +5,7 @@ use ratatui::{style::Style, text::Span};
 use super::{
     cause::{self, Cause},
     closest_responder,
+    records::is_outdated,
     status::{self, Mark},
 };
 use crate::{
@@ -67,6 +68,7 @@ fn result_and_reason(scene: &Scene, query: &Query, lookup: &Lookup) -> Vec<Span<
         (result(scene, query, lookup), Style::new())
     };
     let style = style.patch(theme.strong);
+    let headline = headline.map(|headline| with_tense(scene, query, headline));
 
     let needs_cause = (has_failed || query.is_found_only_locally()) && !breaks_rule(scene, query);
     let cause = if needs_cause { cause::explain_failure(scene, query, lookup) } else { None };
@@ -79,6 +81,37 @@ fn result_and_reason(scene: &Scene, query: &Query, lookup: &Lookup) -> Vec<Span<
         .filter(|_| scene.state.paused.is_none() && !breaks_rule(scene, query));
     let explanation = delay.map_or_else(|| progress(scene, query, lookup), |delay| Span::styled(delay, theme.strong));
     headline.map(|headline| Span::styled(headline, style)).into_iter().chain([explanation]).collect()
+}
+
+/// Marks a headline as history if it no longer holds. One that says which demo nodes have stopped needs no mark for them.
+fn with_tense(scene: &Scene, query: &Query, mut headline: String) -> String {
+    let mut stopped = named_peers(scene, query);
+    let counts_stopped = is_successful(query) && !stopped.iter().any(|peer| query.is_attacker(peer));
+    stopped.retain(|peer| counts_stopped && scene.is_stopped(peer));
+    if !is_outdated(scene, query, &stopped) {
+        return headline;
+    }
+    if let Some(initial) = headline.get_mut(..1) {
+        initial.make_ascii_lowercase();
+    }
+    format!("Earlier: {headline}")
+}
+
+/// Returns the holders or live providers that the headline of a successful query lists or counts.
+fn named_peers(scene: &Scene, query: &Query) -> Vec<PeerId> {
+    match query.kind {
+        Kind::Get => query.best_holders().iter().map(|peer| peer.unwrap_or(scene.state.session.peer)).collect(),
+        Kind::Put | Kind::Republish | Kind::Replicate => query.confirmed_stores().copied().collect(),
+        Kind::Providers => {
+            let live = providers_as_seen(scene, query).into_iter().filter(|(presence, _)| presence.mark().is_none());
+            live.map(|(_, peer)| peer).collect()
+        }
+        _ => Vec::new(),
+    }
+}
+
+fn providers_as_seen(scene: &Scene, query: &Query) -> Vec<(Presence, PeerId)> {
+    if query.finished.is_some() { query.final_providers.ranked.clone() } else { query.ranked_providers(scene.state) }
 }
 
 /// Returns the tour's caption for the current step of its first lookup.
@@ -164,8 +197,9 @@ pub(super) fn brief_result(scene: &Scene, query: &Query) -> Option<String> {
         (Kind::Put, _) => ("Stored".to_owned(), query.confirmed_stores().collect()),
         _ => return None,
     };
-    let is_intact = holders.iter().all(|peer| !query.is_attacker(peer) && !scene.has_stopped_since(peer, query));
-    (is_intact && !holders.is_empty()).then(|| format!("{action} on {}.", format_peer_count(holders.len())))
+    let is_intact = holders.iter().all(|peer| !query.is_attacker(peer) && !scene.is_stopped(peer));
+    let headline = format!("{action} on {}.", format_peer_count(holders.len()));
+    (is_intact && !holders.is_empty()).then(|| with_tense(scene, query, headline))
 }
 
 /// Returns a value in quotes, or the description of a signed record.
@@ -177,10 +211,10 @@ fn quote_value(query: &Query, value: &[u8]) -> String {
 }
 
 fn found_providers(scene: &Scene, query: &Query) -> String {
-    let ranked = query.ranked_providers(scene.state);
+    let ranked = providers_as_seen(scene, query);
     let providers: Vec<PeerId> = ranked.iter().map(|(_, peer)| *peer).collect();
     let (live, gone) = providers.split_at(ranked.partition_point(|(presence, _)| presence.mark().is_none()));
-    let stopped = stopped_since(live, |peer| scene.is_stopped(peer));
+    let stopped = describe_stopped(scene, live);
     if gone.is_empty() {
         return format!("Provided by {}.{stopped}", list_with_self(scene, live));
     }
@@ -201,8 +235,7 @@ fn found_providers(scene: &Scene, query: &Query) -> String {
 
 fn found_value(scene: &Scene, query: &Query) -> Option<String> {
     let (value, _) = query.best_value()?;
-    let holders: Vec<PeerId> =
-        query.best_holders().iter().map(|peer| peer.unwrap_or(scene.state.session.peer)).collect();
+    let holders = named_peers(scene, query);
 
     let text = quote_value(query, value);
     let mut dissenters = query.values.iter().filter(|found| found.value != value).flat_map(|found| &found.holders);
@@ -216,7 +249,7 @@ fn found_value(scene: &Scene, query: &Query) -> Option<String> {
     if query.is_found_only_locally() {
         return Some(format!("Found {text} only on this node."));
     }
-    let stopped = stopped_since(&holders, |peer| scene.has_stopped_since(peer, query));
+    let stopped = describe_stopped(scene, &holders);
     let remarks = stopped + conflict + &unqueried_publisher(scene, query, &holders);
     Some(format!("Found {text} on {}.{remarks}", list_with_self(scene, &holders)))
 }
@@ -235,7 +268,7 @@ fn unqueried_publisher(scene: &Scene, query: &Query, found_on: &[PeerId]) -> Str
 }
 
 fn stored_value(scene: &Scene, query: &Query, lookup: &Lookup) -> String {
-    let stored: Vec<PeerId> = query.confirmed_stores().copied().collect();
+    let stored = named_peers(scene, query);
     let attackers: Vec<Mark> = stored.iter().filter_map(|peer| status::attacker(scene, query, peer)).collect();
     let attacker = if attackers.contains(&Mark::Sybil) { "sybil" } else { "liar" };
     let recipients = recipients_phrase(scene, query, lookup, stored.len());
@@ -243,8 +276,7 @@ fn stored_value(scene: &Scene, query: &Query, lookup: &Lookup) -> String {
     let sentence = if attackers.is_empty() {
         let is_own_copy = query.kind != Kind::Replicate && scene.state.holds_own_copy(query);
         let own_copy = if is_own_copy { " and on this node" } else { "" };
-        let stopped = stopped_since(&stored, |peer| scene.has_stopped_since(peer, query));
-        format!("Stored on {recipients}{own_copy}.{stopped}")
+        format!("Stored on {recipients}{own_copy}.{}", describe_stopped(scene, &stored))
     } else {
         format!("Acknowledged by {recipients}, but {}° discarded it.", pluralize(attackers.len(), attacker))
     };
@@ -277,13 +309,13 @@ fn found_closest(scene: &Scene, query: &Query, lookup: &Lookup) -> String {
 
 /// Returns a sentence, with a leading blank, that says how many of `peers` have stopped. Returns an empty string if
 /// none has stopped.
-fn stopped_since(peers: &[PeerId], has_stopped: impl Fn(&PeerId) -> bool) -> String {
-    match peers.iter().filter(|peer| has_stopped(peer)).count() {
+fn describe_stopped(scene: &Scene, peers: &[PeerId]) -> String {
+    match peers.iter().filter(|peer| scene.is_stopped(peer)).count() {
         0 => String::new(),
-        1 if peers.len() == 1 => " That peer has since stopped.".to_owned(),
-        1 => " One of those peers has since stopped.".to_owned(),
-        count if count == peers.len() => " All of those peers have since stopped.".to_owned(),
-        count => format!(" {count} of those peers have since stopped."),
+        1 if peers.len() == 1 => " That peer has stopped.".to_owned(),
+        1 => " One of those peers has stopped.".to_owned(),
+        count if count == peers.len() => " All of those peers have stopped.".to_owned(),
+        count => format!(" {count} of those peers have stopped."),
     }
 }
 
@@ -354,7 +386,7 @@ fn explain(scene: &Scene, query: &Query, lookup: &Lookup) -> String {
         if is_left_out_as_provider(scene, query) {
             return "Peers may leave out the provider that is asking.".to_owned();
         }
-        return explain_end(query, lookup, end);
+        return cause::explain_refusals(scene, query, lookup).unwrap_or_else(|| explain_end(query, lookup, end));
     }
     if query.store_requests > 0 {
         let recipients = recipients_phrase(scene, query, lookup, query.store_requests as usize);
@@ -404,9 +436,7 @@ fn explain_end(query: &Query, lookup: &Lookup, end: LookupEnd) -> String {
         LookupEnd::TimedOut => "The lookup timed out.".to_owned(),
         LookupEnd::EndedEarly => explain_early_end(query).to_owned(),
         LookupEnd::NoPeersLeft if lookup.peers.is_empty() => "There was no peer to query.".to_owned(),
-        LookupEnd::NoPeersLeft
-            if query.kind == Kind::Put && lookup.closest_responders().count() == lookup.peers.len() =>
-        {
+        LookupEnd::NoPeersLeft if query.kind == Kind::Put && query.confirmed_stores().count() == lookup.peers.len() => {
             format!("With fewer than {} (k) peers, every record belongs on all of them.", lookup.num_results)
         }
         LookupEnd::NoPeersLeft => "The lookup ended because it had queried every known peer.".to_owned(),

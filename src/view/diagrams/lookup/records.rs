@@ -1,4 +1,6 @@
 //! What a query has seen of its record on each node, and what has become of those copies since.
+//!
+//! A finished query's headline is history, and its rows are now. If they differ, the headline has to say so.
 
 use std::collections::HashMap;
 
@@ -9,39 +11,43 @@ use kadscope_engine::{
     event::{RecordKind, StoreCheck},
     state::{
         FoundValue, Lookup, Query,
-        queries::lookup::{LookupPeer, StoreStatus},
+        queries::lookup::{LookupPeer, PeerStage, StoreStatus},
         records::{
             RecordIdentity,
-            holders::{Holding, Subject},
+            holders::{Changes, Holders, Holding, Subject},
         },
     },
 };
 
 const MAX_VALUE_WIDTH: usize = 18;
+const NEW_COPY: &str = "has it now";
 
 /// Returns the status of each node that has the record or was sent it, including this node.
 pub(crate) fn record_statuses(scene: &Scene, query: &Query, lookup: &Lookup) -> HashMap<PeerId, Status> {
-    if scene.hides.holders {
-        return HashMap::new();
-    }
+    Findings::new(scene, query).map(|findings| findings.statuses(lookup)).unwrap_or_default()
+}
 
-    // The sources below go from the least to the most reliable, so later statuses overwrite earlier ones.
-    let findings = Findings::new(scene, query);
-    let mut statuses: HashMap<PeerId, Status> = findings.returned_values().collect();
-    statuses.extend(lookup.peers.values().filter_map(|peer| Some((peer.id, findings.request_status(peer)?))));
-    statuses.extend(findings.checked_copies());
-    statuses.extend(findings.own_status().map(|status| (scene.state.session.peer, status)));
-
-    let holders = scene.holders(Subject::new(RecordKind::for_query(query.kind), &query.key));
-    for (peer, status) in statuses.iter_mut().filter(|(_, status)| status.mark == Mark::Holder) {
-        if let Some(current) = findings.corrected_status(peer, holders.get(peer)) {
-            *status = current;
-        }
-    }
-    statuses
+/// Returns whether a finished query's headline no longer holds: a copy or provider was lost, the value has changed, or
+/// a record has arrived that the query missed. Losses on the nodes in `admitted` do not count.
+pub(super) fn is_outdated(scene: &Scene, query: &Query, admitted: &[PeerId]) -> bool {
+    let (Some(lookup), Some(_)) = (query.lookup(), query.finished) else { return false };
+    let Some(findings) = Findings::new(scene, query) else { return false };
+    let Changes { is_value_replaced, has_arrival, lost_providers, .. } = &findings.changes;
+    let is_change = |peer: &PeerId, status: &Status| match status.mark {
+        Mark::Lost => !admitted.contains(peer),
+        // A demo may know that the value was outdated even when the query found it.
+        Mark::FormerHolder => findings.holders.get(peer) != Holding::OtherValue,
+        _ => status.words == NEW_COPY,
+    };
+    *is_value_replaced
+        || *has_arrival
+        || lost_providers.iter().any(|peer| !admitted.contains(peer))
+        || findings.statuses(lookup).iter().any(|(peer, status)| is_change(peer, status))
 }
 
 struct Findings<'a> {
+    holders: Holders,
+    changes: Changes,
     scene: &'a Scene<'a>,
     query: &'a Query,
     best_value: Option<&'a [u8]>,
@@ -50,13 +56,54 @@ struct Findings<'a> {
 }
 
 impl<'a> Findings<'a> {
-    fn new(scene: &'a Scene<'a>, query: &'a Query) -> Self {
+    /// Returns `None` if the query is not about a record, or a quiz hides its holders.
+    fn new(scene: &'a Scene<'a>, query: &'a Query) -> Option<Self> {
+        if scene.hides.holders || matches!(query.kind, Kind::Closest | Kind::Bootstrap) {
+            return None;
+        }
+        let holders = scene.holders(Subject::new(RecordKind::for_query(query.kind), &query.key));
+        let changes = scene.changes_since(query, &holders);
         let provider = scene.providers(RecordKind::for_query(query.kind), &query.key).only();
         // Name the only known provider unless the query found others. An old query may have found providers that this
         // node has since forgotten.
         let provider = provider.filter(|only| query.providers.iter().all(|found| found == only));
-        let best_value = query.best_value().map(|(value, _)| value);
-        Self { scene, query, best_value, pointer: Status::pointing_to(scene, provider) }
+        let pointer = Status::pointing_to(scene, provider);
+        Some(Self { holders, changes, scene, query, best_value: query.found_value(), pointer })
+    }
+
+    fn statuses(&self, lookup: &Lookup) -> HashMap<PeerId, Status> {
+        // The sources below go from the least to the most reliable, so later statuses overwrite earlier ones.
+        let mut statuses: HashMap<PeerId, Status> = self.returned_values().collect();
+        statuses.extend(lookup.peers.values().filter_map(|peer| Some((peer.id, self.request_status(peer)?))));
+        statuses.extend(self.checked_copies());
+        statuses.extend(self.own_status().map(|status| (self.scene.state.session.peer, status)));
+
+        for (peer, status) in &mut statuses {
+            if let Some(current) = self.corrected_status(peer, status.mark) {
+                *status = current;
+            }
+        }
+        statuses.extend(self.new_holders(lookup).into_iter().map(|peer| (peer, Status::new(Mark::Holder, NEW_COPY))));
+        statuses
+    }
+
+    /// Returns the nodes that hold a value although the result says that they do not.
+    fn new_holders(&self, lookup: &Lookup) -> Vec<PeerId> {
+        let mut peers: Vec<PeerId> = match (self.query.kind, &self.query.copies) {
+            (Kind::Get, _) if self.changes.has_arrival => {
+                lookup.peers.values().filter(|peer| peer.stage == PeerStage::Responded).map(|peer| peer.id).collect()
+            }
+            (Kind::Copies, Some(copies)) if !self.changes.is_value_replaced => {
+                let empty = copies.closest.iter().filter(|copy| !copy.has_record && copy.failure.is_none());
+                empty.map(|copy| copy.peer).collect()
+            }
+            _ => return Vec::new(),
+        };
+        peers.retain(|peer| self.holders.get(peer) == Holding::Copy && !self.query.is_attacker(peer));
+        if self.changes.has_arrival && self.holders.own == Some(Holding::Copy) {
+            peers.push(self.scene.state.session.peer);
+        }
+        peers
     }
 
     /// Returns the nodes that have returned a value to a `get`.
@@ -100,10 +147,9 @@ impl<'a> Findings<'a> {
     /// Returns the status of each peer that responded when the `copies` command requested the record from it.
     fn checked_copies(&self) -> impl Iterator<Item = (PeerId, Status)> {
         let query = self.query;
-        let best = query.copies.as_ref().and_then(|copies| copies.best_value(&query.key, query.wall_clock_start));
         let responses = query.copies.iter().flat_map(|copies| &copies.closest).filter(|copy| copy.failure.is_none());
         responses.map(move |copy| {
-            let has_other_value = copy.value.as_deref().zip(best).is_some_and(|(value, best)| value != best);
+            let has_other_value = copy.value.as_deref().zip(self.best_value).is_some_and(|(value, best)| value != best);
             let status = match (RecordKind::for_query(query.kind), copy.has_record) {
                 _ if has_other_value => Status::new(Mark::OtherValue, "other value"),
                 (RecordKind::Provider, true) => self.pointer.clone(),
@@ -134,12 +180,28 @@ impl<'a> Findings<'a> {
         record.is_some_and(|record| record.first_arrived_at <= Some(self.query.started))
     }
 
-    /// Returns an updated status, such as "now stopped" or "expired", for a node that the query counted as a holder.
-    /// `holding` is what the node is known to hold now. Returns `None` if the original status still applies.
-    ///
-    /// The query may have ended long ago, and a peer that was sent an announcement may not have stored it.
-    fn corrected_status(&self, peer: &PeerId, holding: Holding) -> Option<Status> {
+    /// Returns an updated status, such as "now stopped" or "expired", for a node on which the query has seen a record.
+    /// Returns `None` if the status with this `mark` still applies.
+    fn corrected_status(&self, node: &PeerId, mark: Mark) -> Option<Status> {
+        let is_own = *node == self.scene.state.session.peer;
+        let holding = if is_own { self.holders.own } else { Some(self.holders.get(node)) };
+        match mark {
+            Mark::Holder | Mark::OtherValue if is_own && self.changes.lacks_own_copy => Some(Status::former_holder()),
+            Mark::Holder if is_own => self.changes.is_value_replaced.then(Status::former_holder),
+            Mark::Holder => self.holder_status(node),
+            Mark::OtherValue if !is_own && holding == Some(Holding::Gone) => self.holder_status(node),
+            Mark::OtherValue if self.changes.is_value_replaced || holding == Some(Holding::Nothing) => {
+                Some(Status::new(Mark::FormerHolder, "had another"))
+            }
+            _ => None,
+        }
+    }
+
+    /// Returns what has become of a peer's copy, unless it is still there. A peer that was sent an announcement may
+    /// never have stored it.
+    fn holder_status(&self, peer: &PeerId) -> Option<Status> {
         let Self { scene, query, .. } = *self;
+        let was_away = scene.state.peers.get(peer).is_some_and(|peer| peer.gone_at > Some(query.started));
         let is_announcement = query.kind.is_provide();
         let is_fresh = query.finished.is_none() && !is_announcement;
         if query.kind.stores()
@@ -147,13 +209,13 @@ impl<'a> Findings<'a> {
         {
             return Some(Status::new(mark, "discarded°"));
         }
-        Some(match holding {
-            _ if scene.has_stopped_since(peer, query) => Status::new(Mark::Lost, "now stopped"),
-            _ if self.is_value_replaced() => Status::new(Mark::FormerHolder, "had it"),
+        Some(match self.holders.get(peer) {
+            _ if scene.is_stopped(peer) => Status::new(Mark::Lost, "now stopped"),
+            _ if self.changes.is_value_replaced => Status::former_holder(),
             _ if is_announcement && scene.state.ignores_announcement(query, peer) => {
                 Status::new(Mark::Responded, "ignores it")
             }
-            _ if is_fresh || *peer == scene.state.session.peer => return None,
+            _ if is_fresh => return None,
             Holding::Copy => return None,
             Holding::Nothing if is_announcement && !scene.demo.exists() => {
                 Status::naming_no_provider(Mark::FormerHolder)
@@ -161,15 +223,9 @@ impl<'a> Findings<'a> {
             Holding::Gone => Status::new(Mark::Lost, "now gone"),
             Holding::OtherValue => Status::new(Mark::FormerHolder, "outdated"),
             Holding::Expired(_) => Status::new(Mark::FormerHolder, "expired"),
+            Holding::Nothing if was_away => Status::former_holder(),
             _ if is_announcement => Status::new(Mark::Sent, "sent"),
-            Holding::Sent | Holding::Nothing | Holding::Unchecked => Status::new(Mark::FormerHolder, "had it"),
+            Holding::Sent | Holding::Nothing | Holding::Unchecked => Status::former_holder(),
         })
-    }
-
-    /// Returns whether, after the query ended, this node stored a value other than the one that the query found.
-    fn is_value_replaced(&self) -> bool {
-        let Some((found, finished)) = self.best_value.zip(self.query.finished) else { return false };
-        let own = self.scene.state.records.find_value(&self.query.key);
-        own.is_some_and(|own| own.changed_at > Some(finished) && own.value.as_deref() != Some(found))
     }
 }

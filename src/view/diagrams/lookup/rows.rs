@@ -1,6 +1,9 @@
 //! The rows of the lookup diagram: which nodes get one, in which order, and how much each of them matters.
 
-use std::{cmp::Reverse, collections::HashSet};
+use std::{
+    cmp::Reverse,
+    collections::{HashMap, HashSet},
+};
 
 use super::{
     cause, closest_responder,
@@ -83,10 +86,10 @@ pub(super) struct Rows<'a> {
 impl<'a> Rows<'a> {
     pub(super) fn new(scene: &Scene, query: &Query, lookup: &'a Lookup) -> Self {
         let mut records = record_statuses(scene, query, lookup);
+        let path = path_to_result(scene, query, lookup, &records);
         let own_status = records.remove(&scene.state.session.peer);
         let next = next_peers(scene, query);
         let is_guessed = scene.hides.next_step && query.finished.is_none();
-        let path = highlighted_path(scene, query);
 
         let is_search_over = lookup.ended.is_some() || lookup.end_condition(scene.now).is_some();
         let hides_ranks = is_guessed || scene.hides.k;
@@ -379,11 +382,14 @@ fn divider_labels(count: usize, is_search_over: bool) -> [String; 2] {
 /// The chain leads to the selected peer. Without a selection, it leads to the closest peer that had the record, or
 /// failing that, to the closest peer that has responded or will be queried next.
 pub(crate) fn highlighted_path(scene: &Scene, query: &Query) -> Vec<PeerId> {
+    let Some(lookup) = query.lookup() else { return Vec::new() };
+    path_to_result(scene, query, lookup, &record_statuses(scene, query, lookup))
+}
+
+fn path_to_result(scene: &Scene, query: &Query, lookup: &Lookup, records: &HashMap<PeerId, Status>) -> Vec<PeerId> {
     if scene.hides.next_step && query.finished.is_none() {
         return Vec::new();
     }
-    let Some(lookup) = query.lookup() else { return Vec::new() };
-    let records = record_statuses(scene, query, lookup);
     let next = next_peers(scene, query);
     let selected = match scene.ui.selected_page_row() {
         Some(Row::Peer(peer)) => lookup.peer(&peer),

@@ -13,7 +13,7 @@ use crate::{
 use kadscope_engine::{
     dht::{Failure, Kind, PeerId},
     state::{
-        Lookup, PeerStatus, Query,
+        Lookup, Query,
         demo::NodeRole,
         queries::lookup::{LookupEnd, LookupPeer, PeerStage},
     },
@@ -116,6 +116,10 @@ impl Status {
         Self::new(Mark::Holder, format!("points to {pointee}")).or_short(format!("→ {short}"))
     }
 
+    pub(super) fn former_holder() -> Self {
+        Self::new(Mark::FormerHolder, "had it")
+    }
+
     pub(super) fn naming_no_provider(mark: Mark) -> Self {
         Self::new(mark, "named no provider").or_short("no provider")
     }
@@ -149,17 +153,16 @@ impl Status {
         }
     }
 
-    /// Returns the status of a peer that the lookup did not wait for. The status is "silent" until this node hears from
-    /// the peer or finds it unreachable. It then becomes "too slow" if the awaited response or connection came late,
+    /// Returns the status of a peer that the lookup did not wait for. The status is "silent" for as long as the peer
+    /// is. It then becomes "too slow" if the awaited response or connection came late,
     /// and "no response" otherwise.
     fn for_left_behind(scene: &Scene, peer: &LookupPeer) -> Self {
         let known = scene.state.peers.get(&peer.id);
-        let is_lost = known.is_some_and(|known| known.status == PeerStatus::Unreachable);
         let was_heard = known.is_some_and(|known| known.last_seen > peer.requested_at && !known.is_silent());
         let has_connected_late = peer.was_only_dialed() && was_heard;
         if peer.has_responded_late() || has_connected_late {
             Self::new(Mark::TooSlow, "too slow")
-        } else if is_lost || was_heard {
+        } else if known.is_some_and(|known| !known.is_silent()) {
             Self::new(Mark::Failed, "no response")
         } else {
             Self::new(Mark::Silent, "silent")

@@ -75,8 +75,12 @@ struct Member<'a> {
 
 impl<'a> From<&'a Peer> for Member<'a> {
     fn from(peer: &'a Peer) -> Self {
-        let can_store = peer.is_server != Some(false) && !peer.is_gone();
-        Self { peer: &peer.id, position: &peer.position, fault: Mark::for_peer_fault(peer), can_store }
+        Self {
+            peer: &peer.id,
+            position: &peer.position,
+            fault: Mark::for_peer_fault(peer),
+            can_store: peer.can_store(),
+        }
     }
 }
 

@@ -37,6 +37,7 @@ pub(super) struct Copies<'a> {
     closest: Vec<PeerId>,
     /// Whether this node is still sending the record out, so that no copy is missing yet.
     is_storing: bool,
+    query: Option<&'a Query>,
 }
 
 impl<'a> Copies<'a> {
@@ -44,7 +45,7 @@ impl<'a> Copies<'a> {
         scene: &'a Scene<'a>,
         target: &'a SortTarget,
         builder: &TreeBuilder,
-        query: Option<&Query>,
+        query: Option<&'a Query>,
     ) -> Self {
         let Scene { state, demo, .. } = *scene;
         let is_storing = query.is_some_and(|query| query.kind.stores() && query.finished.is_none());
@@ -58,8 +59,8 @@ impl<'a> Copies<'a> {
         let holdings = checked.chain(own.map(|holding| (state.session.peer, holding))).collect();
 
         let providers = scene.providers(target.kind, &target.key);
-        let mut copies = Self { scene, target, evidence, providers, holdings, closest: Vec::new(), is_storing };
-        copies.closest = if demo.exists() { copies.closest_demo_nodes() } else { copies.closest_peers(builder, query) };
+        let mut copies = Self { scene, target, evidence, providers, holdings, closest: Vec::new(), is_storing, query };
+        copies.closest = if demo.exists() { copies.closest_demo_nodes() } else { copies.closest_peers(builder) };
         copies
     }
 
@@ -81,7 +82,8 @@ impl<'a> Copies<'a> {
         closest.into_iter().map(|index| demo.nodes[index].peer).collect()
     }
 
-    fn closest_peers(&self, builder: &TreeBuilder, query: Option<&Query>) -> Vec<PeerId> {
+    fn closest_peers(&self, builder: &TreeBuilder) -> Vec<PeerId> {
+        let query = self.query;
         let state = self.scene.state;
         let progress = |peer: &PeerId| Some(query?.lookup()?.peer(peer)?.stage);
         let responders =

@@ -83,9 +83,16 @@ impl<'a> KeyMap<'a> {
         }
     }
 
-    /// Draws the tree without the answer, the heading or the bracket, and returns the legend.
+    /// Draws the tree without the answer, the heading or the bracket, and returns the legend. Peers that have left are
+    /// drawn only if they are in the lookup.
     pub(crate) fn draw_compact(&self, canvas: &mut Canvas, area: Rect) -> Legend {
-        let (tree, _) = self.build();
+        let (mut tree, _) = self.build();
+        let lookup = self.query.and_then(Query::lookup);
+        for peer in self.scene.state.peers.filter_candidates().filter(|peer| peer.has_left()) {
+            if lookup.is_none_or(|lookup| lookup.peer(&peer.id).is_none()) {
+                tree.remove(&peer.position.distance(&self.target.position));
+            }
+        }
         arrange_and_draw(canvas, area, self.scene, &Tree { is_compact: true, bracket: None, ..tree }, area.height)
     }
 

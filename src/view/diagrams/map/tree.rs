@@ -154,6 +154,12 @@ impl Tree {
         &mut self.levels[index]
     }
 
+    pub(super) fn remove(&mut self, distance: &Distance) {
+        if self.nodes.remove(distance).is_some() {
+            self.level_mut(distance.leading_zeros()).count -= 1;
+        }
+    }
+
     /// Returns the mark to draw for a node. If this node holds or provides the record, the mark for that replaces `@`,
     /// because the name "you" already identifies the node.
     pub(super) fn drawn_mark(&self, node: &Node) -> Mark {

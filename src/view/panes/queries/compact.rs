@@ -20,7 +20,10 @@ use crate::view::{
         frame::{self, Legend},
     },
 };
-use kadscope_engine::{dht::Kind, state::Query};
+use kadscope_engine::{
+    dht::Kind,
+    state::{Peer, Query},
+};
 
 const MAX_PEERS: usize = 2;
 /// The rows that the queries and the incoming requests share.
@@ -44,9 +47,11 @@ pub(super) fn fits(scene: &Scene, area: Rect, window: Rect, query: &Query) -> bo
     let height = usual_height.min(area.height + 1);
     let has_room = height >= TOP_HEIGHT + MAP_HEIGHT && area.width >= MIN_WIDTH;
 
+    let is_drawn =
+        |peer: &&Peer| !peer.has_left() || query.lookup().is_some_and(|lookup| lookup.peer(&peer.id).is_some());
     let peer_counts = [
         demo.nodes.len().saturating_sub(1),
-        state.peers.iter().filter(|peer| !peer.is_temporary()).take(MAX_PEERS + 1).count(),
+        state.peers.iter().filter(|peer| !peer.is_temporary()).filter(is_drawn).take(MAX_PEERS + 1).count(),
         state.crawls.latest.as_ref().map_or(0, |crawl| crawl.peers.len()),
         query.lookup().map_or(0, |lookup| lookup.peers.len()),
     ];

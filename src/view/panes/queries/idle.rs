@@ -89,12 +89,12 @@ fn hint(scene: &Scene) -> Prose {
         "No new queries since kadscope attached."
     } else if state.session.program.is_some() {
         "No queries since kadscope attached."
-    } else if let Some((kind, key)) = scene.demo.newest_record() {
+    } else if let Some((kind, key)) = newest_record(scene) {
         let (command, purpose) = match kind {
             RecordKind::Value => ("get", " to fetch its value."),
             RecordKind::Provider => ("providers", " to find out who has it."),
         };
-        return Prose::new("Type ").command(&format!("{command} {}", state.key_argument(*kind, key))).text(purpose);
+        return Prose::new("Type ").command(&format!("{command} {}", state.key_argument(kind, key))).text(purpose);
     } else if let Some(ids) = scene.demo.ids {
         let key = ids.format(ids.size() / 2);
         return Prose::new("Type ")
@@ -117,6 +117,16 @@ fn hint(scene: &Scene) -> Prose {
         }
         _ => Prose::new(hint),
     }
+}
+
+/// Returns a record that the user can look up. In a large real network, strangers store new ones all the time.
+fn newest_record<'a>(scene: &Scene<'a>) -> Option<(RecordKind, &'a Key)> {
+    if scene.demo.exists() {
+        return scene.demo.newest_record().map(|(kind, key)| (*kind, key));
+    }
+    let (_, record) = scene.state.records.iter().next()?;
+    let kind = if record.identity.provider().is_none() { RecordKind::Value } else { RecordKind::Provider };
+    (has_map(scene) && scene.small_network_size().is_some()).then_some((kind, &record.identity.key))
 }
 
 fn is_full_mesh(scene: &Scene) -> bool {

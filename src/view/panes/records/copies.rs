@@ -104,6 +104,10 @@ fn listed_peers(scene: &Scene, record: &RecordEntry, holders: &Holders) -> Vec<P
     let table = state.buckets.iter().flat_map(|bucket| &bucket.entries).map(|entry| entry.peer);
     let present = table.filter(|id| state.peers.get(id).is_none_or(|peer| !peer.is_gone()));
     let mut peers: Vec<PeerId> = holders.peers.keys().copied().chain(present).collect();
+    // As on the tree, a peer counts before it is identified and enters the table. A demo knows its holders anyway.
+    if !scene.demo.exists() {
+        peers.extend(state.peers.filter_candidates().filter(|peer| peer.can_store()).map(|peer| peer.id));
+    }
     peers.sort_by_cached_key(|peer| state.peers.position(peer).distance(&position));
     peers.dedup();
 

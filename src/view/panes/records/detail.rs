@@ -111,7 +111,7 @@ pub(crate) fn answer(scene: &Scene, record: &RecordEntry) -> Answer {
             format!("The record on this node {expiry}. Those on other peers expire unless they are republished."),
         ),
         (Some(provider), false) => Answer::new(
-            format!("{} provides this key.", names::short(scene, &provider)),
+            format!("{} announced this key.", names::short(scene, &provider)),
             format!("This record {expiry}. Each provider's record has its own expiry."),
         ),
         (None, true) => {

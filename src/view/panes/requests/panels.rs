@@ -209,7 +209,13 @@ pub(super) fn draw_types(canvas: &mut Canvas, area: Rect, scene: &Scene) {
     let Scene { state, theme, now, .. } = *scene;
     let log = &state.requests;
     let started = text::format_ago(state.records.schedule.started_at, now);
-    let period = Span::styled(format!("since the node started {started}"), theme.quiet);
+    // The tap counts requests only while it has a viewer or is recording.
+    let period = if state.session.program.is_some() {
+        "while the program was observed".to_owned()
+    } else {
+        format!("since the node started {started}")
+    };
+    let period = Span::styled(period, theme.quiet);
     let inside = draw_panel(canvas, area, scene, "By type", Some(period));
 
     let request_row = |kind: RpcKind| TypeRow {

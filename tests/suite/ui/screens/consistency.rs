@@ -251,6 +251,7 @@ async fn network_after(commands: &[&str]) -> NodeHarness {
     for command in commands {
         network.run(command).await;
     }
+    network.wait_for_demo(|demo| demo.count(LifecycleState::Waiting) == 0).await;
     network
 }
 
@@ -262,10 +263,7 @@ async fn queries_pane_agrees_with_the_result() {
             ["“dr. Who” from 3 of 4 required", "Got “dr. Who”, but the quorum requires 4"],
         ),
         (&["provide a", "unprovide a", "providers a"], ["only this node", "is the only provider."]),
-        (
-            &["put a b", "kill holders:all", "restart random:100%"],
-            ["now stopped", "All of those peers have since stopped"],
-        ),
+        (&["put a b", "kill holders:all", "restart random:100%"], ["had it", "Earlier: stored on"]),
     ];
     for (commands, expected) in cases {
         let screen = to_world(&network_after(commands).await).screen(200, 48);

@@ -120,6 +120,11 @@ fn add_copies_round(
         copy
     });
     let closest: Vec<PeerCopy> = held.collect();
+    for copy in &closest {
+        if let Some(index) = world.demo.index_of(&copy.peer) {
+            world.demo.set_holder(index, kind, &Key::new("greeting"), copy.has_record);
+        }
+    }
     let unconfirmed = closest.iter().map(|copy| copy.peer).collect();
     let outcome = Outcome { unconfirmed, ..Outcome::default() };
     let ended =

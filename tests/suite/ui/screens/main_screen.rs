@@ -128,9 +128,9 @@ fn result_of_put_counts_nodes_that_stopped_later() {
 
     let holders = world.state.queries.get(QUERY).expect("the query should have ended").stored_at.clone();
     for (count, sentence) in [
-        (1, "One of those peers has since stopped."),
-        (2, "2 of those peers have since stopped."),
-        (20, "All of those peers have since stopped."),
+        (1, "One of those peers has stopped."),
+        (2, "2 of those peers have stopped."),
+        (20, "All of those peers have stopped."),
     ] {
         for peer in holders.iter().take(count) {
             world.demo.set_state(NodeIndex(simulation::number_of(peer).into()), LifecycleState::Stopped);

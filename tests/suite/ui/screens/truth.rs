@@ -10,6 +10,7 @@
 //! | `expire` | waits until all copies have expired |
 //! | `later` | lets eight minutes pass on the screens, so that a viewer depends on the history |
 
+mod changes;
 mod checks;
 mod claims;
 mod evidence;
@@ -19,6 +20,7 @@ mod numbers;
 mod peers;
 mod providers;
 mod random;
+mod rows;
 mod small_screen;
 
 use network::{Network, Setup};

@@ -237,7 +237,7 @@ pub(super) fn put_verdict(query: &Query, state: &State) -> Verdict {
         text.push_str(timeout_suffix(query));
     } else if state.session.program.is_some() {
         let quorum = query.format_quorum();
-        let servers = pluralize(count_known_servers(query, state), "server");
+        let (_, servers) = count_reachable_servers(query, state);
         let missed = Message::from(format!("`put_record` needs {quorum}, and this node knows {servers}"));
         text += Message::from(", but ") + missed.into_cause() + cause + ". Use `Quorum::One` to accept this result";
     } else {
@@ -268,8 +268,7 @@ pub(super) fn republish_verdict(query: &Query, state: &State) -> Verdict {
 
 /// Explains why too few peers stored a value, and what to do about it.
 fn missed_quorum_advice(query: &Query, state: &State, results: &StoreResults) -> String {
-    let server_count = count_known_servers(query, state);
-    let servers_known = pluralize(server_count, "server");
+    let (server_count, servers_known) = count_reachable_servers(query, state);
     if server_count >= query.quorum_size {
         let advice =
             if results.has_only_refusals() { "use `quorum one` to accept this result" } else { "run `put` again" };
@@ -282,13 +281,15 @@ fn missed_quorum_advice(query: &Query, state: &State, results: &StoreResults) ->
     format!("This node knows only {servers_known}{assumption}; use `quorum one` to accept this result")
 }
 
-/// Counts the peers that have identified as servers, are in the routing table, or responded to the query.
-fn count_known_servers(query: &Query, state: &State) -> usize {
+/// Counts the peers that have identified as servers, are in the routing table, or responded to the query, except for
+/// those that are gone. Returns their number, and a phrase such as "2 reachable servers".
+fn count_reachable_servers(query: &Query, state: &State) -> (usize, String) {
     let in_table = state.buckets.iter().flat_map(|bucket| &bucket.entries).map(|entry| entry.peer);
     let responders = query.lookup_peers().filter(|peer| peer.stage == PeerStage::Responded).map(|peer| peer.id);
-    let is_identified_server = |id: &PeerId| state.peers.get(id).is_some_and(|peer| peer.is_server == Some(true));
-    let unidentified: HashSet<PeerId> = in_table.chain(responders).filter(|id| !is_identified_server(id)).collect();
-    state.peers.server_count() + unidentified.len()
+    let identified = state.peers.filter_candidates().filter(|peer| peer.is_server == Some(true)).map(|peer| peer.id);
+    let servers: HashSet<PeerId> = in_table.chain(responders).chain(identified).collect();
+    let count = servers.iter().filter(|id| state.peers.get(id).is_none_or(|peer| !peer.is_gone())).count();
+    (count, pluralize(count, if count < servers.len() { "reachable server" } else { "server" }))
 }
 
 /// The results of a query's `PUT_VALUE` requests.

@@ -3,8 +3,8 @@
 //! News is always about the current value. When that changes, peers may have got the new one too, so nothing that was
 //! seen before counts any longer.
 //!
-//! An empty list of providers proves absence only if it was sent to another identity, because rust-libp2p leaves out the
-//! requester.
+//! An empty list of providers proves absence only if it was sent to an identity that has not announced the key,
+//! because rust-libp2p leaves out the requester.
 
 use std::{borrow::Cow, collections::BTreeMap, sync::Arc, time::Duration};
 
@@ -14,7 +14,7 @@ use crate::{
     event::{KeyReport, PeerCopy, RecordKind, StoreCheck},
     format::preview_value_with_limit,
     state::{
-        HashMap, Query, State,
+        HashMap, Peer, Query, State,
         queries::{
             MAX_EXAMINED_QUERIES,
             lookup::{PeerStage, StoreStatus},
@@ -49,7 +49,7 @@ pub(super) struct RecordLog {
     pub(super) providers: BTreeMap<PeerId, Timestamp>,
     /// The current value, unless that is the one in this node's store.
     pub(super) found: Option<Fingerprint>,
-    changed_at: Timestamp,
+    pub(super) changed_at: Timestamp,
     /// When this node last sent the record out with a full TTL.
     pub(super) published_at: Option<Timestamp>,
     /// When a peer last sent the record to this node, and so probably to others.
@@ -92,6 +92,15 @@ impl Sighting {
         match kind {
             RecordKind::Value => Self::new(at, Holding::Nothing, "has no copy"),
             RecordKind::Provider => Self { is_inconclusive: true, ..Self::new(at, Holding::Unchecked, RETURNED_NONE) },
+        }
+    }
+
+    /// Turns an empty list of providers into proof of absence, unless the peer may have left out this node.
+    fn concluded(self, may_have_announced: bool) -> Self {
+        if self.is_inconclusive && !may_have_announced {
+            Self::new(self.at, Holding::Nothing, RETURNED_NONE)
+        } else {
+            self
         }
     }
 
@@ -149,7 +158,13 @@ impl RecordLog {
         }
     }
 
-    fn is_current(&self, value: &[u8], own: Option<&RecordEntry>) -> bool {
+    /// Returns when the record was last published, received, or found with a new value or a provider.
+    pub(super) fn last_news(&self) -> Option<Timestamp> {
+        let times = [Some(self.changed_at), self.published_at, self.received_at];
+        times.into_iter().flatten().chain(self.providers.values().copied()).max()
+    }
+
+    pub(super) fn is_current(&self, value: &[u8], own: Option<&RecordEntry>) -> bool {
         let value = Fingerprint::new(value);
         self.found.as_ref().map_or_else(|| own.is_some_and(|record| value.is_in(record)), |found| *found == value)
     }
@@ -238,8 +253,17 @@ impl Sightings {
         }
     }
 
-    /// Handles a record that a peer has sent to this node.
-    pub(in crate::state) fn on_received(&mut self, record: &RecordEntry, now: Timestamp) {
+    /// Remembers a value that leaves this node's store, because it is still the current one on the peers.
+    pub(in crate::state) fn on_removed(&mut self, record: &RecordEntry) {
+        if let Some(log) = self.logs.get_mut(&log_id(RecordKind::Value, &record.identity.key))
+            && log.found.is_none()
+        {
+            Arc::make_mut(log).found = record.value.as_deref().map(Fingerprint::new);
+        }
+    }
+
+    /// Handles a record that `sender` has sent to this node.
+    pub(in crate::state) fn on_received(&mut self, record: &RecordEntry, sender: Option<&Peer>, now: Timestamp) {
         let Subject { kind, key, .. } = Subject::from(record);
         let Some(log) = self.logs.get_mut(&log_id(kind, key)).map(Arc::make_mut) else { return };
         let is_new = record.changed_at.or(record.first_arrived_at) == Some(now);
@@ -248,6 +272,15 @@ impl Sightings {
         }
         log.peers.retain(|_, sighting| sighting.seen.holding != Holding::Nothing);
         log.received_at = Some(now);
+
+        // A server keeps the value that it publishes, and that copy never expires.
+        if let Some(sender) = sender.filter(|peer| record.publisher == Some(peer.id) && peer.is_server == Some(true))
+            && kind == RecordKind::Value
+            && log.found.as_ref().is_none_or(|found| found.is_in(record))
+        {
+            log.peers.remove(&sender.id);
+            log.add(sender.id, Sighting::new(now, Holding::Copy, "published the value"));
+        }
     }
 }
 
@@ -292,6 +325,8 @@ impl State {
             return;
         }
         let own = self.records.find_value(key);
+        let log = self.record_log(Subject::new(RecordKind::Provider, key), now);
+        let may_have_announced = self.may_have_announced(key, &log);
         if !report.unanswered.contains(&RpcKind::GetValue)
             && let Some(log) = self.sightings.get_or_insert(RecordKind::Value, key)
         {
@@ -308,7 +343,7 @@ impl State {
             && let Some(log) = self.sightings.get_or_insert(RecordKind::Provider, key)
         {
             let sighting = match report.providers[..] {
-                [] => Sighting::from_empty_response(now, RecordKind::Provider),
+                [] => Sighting::from_empty_response(now, RecordKind::Provider).concluded(may_have_announced),
                 _ => Sighting::from_providers(now, report.providers.clone()),
             };
             log.add(*peer, sighting);
@@ -322,6 +357,13 @@ impl State {
         !quirks.stores_providers_for(query.key.bytes()) || cannot_use_it
     }
 
+    /// Returns whether peers may list this node as a provider. Another program may have announced the key unobserved.
+    fn may_have_announced(&self, key: &Key, log: &RecordLog) -> bool {
+        self.session.program.is_some()
+            || log.providers.contains_key(&self.session.peer)
+            || self.records.with_key(key).any(|record| record.identity.provider() == Some(self.session.peer))
+    }
+
     fn can_expire(&self, holder: &PeerId, publisher: Option<PeerId>) -> bool {
         publisher != Some(*holder) && !self.peers.quirks(holder).ignores_ttl
     }
@@ -329,7 +371,11 @@ impl State {
     /// Notes the providers that a query has found or announced. Those that peers no longer name are forgotten, except
     /// for this node, which they leave out.
     fn update_providers(&self, log: &mut RecordLog, query: &Query, end: Timestamp) {
-        if query.kind == Kind::Providers && query.finished.is_some() && query.responses > 0 {
+        let has_full_list = match &query.copies {
+            Some(copies) => copies.response_count() > 0,
+            None => query.kind == Kind::Providers && query.finished.is_some() && query.responses > 0,
+        };
+        if has_full_list {
             log.providers.retain(|peer, at| *at > query.started || *peer == self.session.peer);
         }
         if query.kind.is_provide() {
@@ -342,10 +388,8 @@ impl State {
         self.update_providers(log, query, end);
         let own = self.records.find_value(&Key::new(query.key.bytes()));
         let is_overtaken = query.started < log.changed_at;
-        let checked_best =
-            query.copies.as_ref().and_then(|copies| copies.best_value(&query.key, query.wall_clock_start));
         // If upkeep finds a better value, it stores that.
-        if let Some(best) = checked_best.or(query.best_value().map(|(value, _)| value))
+        if let Some(best) = query.found_value()
             && !is_overtaken
             && !query.is_upkeep
             && !log.is_current(best, own)
@@ -379,6 +423,7 @@ impl State {
         }
 
         seen.remove(&self.session.peer);
+        let may_have_announced = self.may_have_announced(&query.key, log);
         for (peer, sighting) in seen {
             // A failed request leaves no doubt about a peer that ignores the key.
             let is_unchecked = sighting.seen.holding == Holding::Unchecked;
@@ -389,7 +434,7 @@ impl State {
                 continue;
             }
             if !is_overtaken || sighting.seen.holding == Holding::Copy {
-                log.add(peer, sighting);
+                log.add(peer, sighting.concluded(may_have_announced));
             }
         }
     }

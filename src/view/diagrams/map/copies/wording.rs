@@ -7,10 +7,13 @@ use crate::view::{
     widgets::{names, page_writer::Answer, text},
 };
 use kadscope_engine::{
-    dht::PeerId,
+    dht::{Kind, PeerId},
     event::RecordKind,
     format::{inflect, pluralize, uppercase_first},
-    state::records::holders::{Evidence, Holding, Provision},
+    state::{
+        Query,
+        records::holders::{Evidence, Holding, Provision},
+    },
 };
 
 /// The word that sets the k closest nodes apart from even closer ones that do not count, as in "4 closest running".
@@ -220,7 +223,14 @@ impl Copies<'_> {
         let unchecked = self.count_closest(|peer| !self.is_checked(peer));
         if unchecked > 0 && self.target.kind == RecordKind::Value && !self.scene.hides.holders && !self.is_storing {
             let verb = inflect(unchecked, "was", "were");
-            remarks.push(format!("{} {verb} not checked.", pluralize(unchecked, "close peer")));
+            let lookup = self
+                .query
+                .filter(|query| query.finished.is_some() && query.kind != Kind::Closest)
+                .and_then(Query::lookup);
+            let has_responded = |peer: &PeerId| lookup.is_some_and(|lookup| lookup.has_response_from(peer));
+            let was_checked_once = self.closest.iter().any(|peer| !self.is_checked(peer) && has_responded(peer));
+            let since = if was_checked_once { " since" } else { "" };
+            remarks.push(format!("{} {verb} not checked{since}.", pluralize(unchecked, "close peer")));
         }
         remarks
     }

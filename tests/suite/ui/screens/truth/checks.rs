@@ -25,6 +25,7 @@ use serde_json::Value;
 use super::{
     super::*,
     network::{Member, Network, RETRY_INTERVAL, Truth},
+    rows,
 };
 use crate::common::wait::Deadline;
 
@@ -55,7 +56,7 @@ pub(super) fn list(world: &World, listing: &Listing) -> String {
 }
 
 /// [`compare_members`] makes sure that these are the nodes of the harness.
-fn other_nodes(world: &World) -> Peers {
+pub(super) fn other_nodes(world: &World) -> Peers {
     let peers = world.state.peers.iter().map(|peer| peer.id);
     peers
         .chain(world.demo.nodes.iter().map(|node| node.peer))
@@ -83,7 +84,7 @@ pub(super) fn with_query(world: &World, query: &Query) -> World {
 }
 
 /// Diagrams call a node with a decimal ID by that.
-fn diagram_name(world: &World, peer: &PeerId) -> String {
+pub(super) fn diagram_name(world: &World, peer: &PeerId) -> String {
     let name = world.name(peer);
     let ids = if world.demo.has_decimal_ids { world.demo.ids } else { None };
     ids.and_then(|ids| ids.parse_bits(&name)).map_or(name, |id| format!("n{id}"))
@@ -297,6 +298,7 @@ async fn compare_with_nodes(network: &mut Network) -> Comparison {
         compare_contents(name, &live.state, &truth[&live.state.session.peer])?;
         compare_members(&live, network)?;
         compare_records(&live, &truth, &network.silent_losers)?;
+        rows::compare(&live, &truth, &network.silent_losers)?;
         for (kind, key) in subjects(&live) {
             compare_holders(&live, kind, &key, &truth, &network.silent_losers)
                 .map_err(|error| format!("{name}, {kind:?} {key}: {error}"))?;
@@ -360,7 +362,15 @@ fn compare_listings(what: &str, shown: &World, live: &World) -> Comparison {
     Ok(())
 }
 
-/// A regular node may know fewer holders than there are. A demo knows them all.
+/// Returns the peer that has published a value to this node since the last query for its key.
+fn latest_publisher(world: &World, key: &Key) -> Option<PeerId> {
+    let record = world.state.records.find_value(key)?;
+    let queries = typed_queries(world).filter(|query| RecordKind::for_query(query.kind) == RecordKind::Value);
+    let last_query = queries.filter(|query| query.key == *key).filter_map(|query| query.finished).max()?;
+    record.sender().filter(|sender| record.publisher == Some(*sender) && record.last_arrived_at() > Some(last_query))
+}
+
+/// A regular node may know fewer holders than there are, but not fewer than it has seen. A demo knows them all.
 fn compare_holders(world: &World, kind: RecordKind, key: &Key, truth: &Truth, silent_losers: &Peers) -> Comparison {
     let held_by = |peer: &PeerId| {
         let mut records = truth.get(peer)?.records.iter().map(|(_, record)| record);
@@ -371,6 +381,9 @@ fn compare_holders(world: &World, kind: RecordKind, key: &Key, truth: &Truth, si
     };
     let mut shown = shown_holders(world, kind, key);
     if !world.demo.exists() {
+        let publisher =
+            latest_publisher(world, key).filter(|peer| kind == RecordKind::Value && held_by(peer).is_some());
+        compare("the publisher that is not marked", &publisher.filter(|peer| !shown.contains(peer)), &None)?;
         shown.retain(|peer| !silent_losers.contains(peer));
     }
     let mut values: BTreeSet<_> = shown.iter().map(held_by).collect();

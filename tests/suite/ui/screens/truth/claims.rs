@@ -9,7 +9,7 @@ use kadscope_engine::{
 use super::{
     super::*,
     checks::{draw, marked_leaves, marked_rows, table, typed_queries, with_query},
-    network::{Network, Outcome, Truth},
+    network::{Network, Outcome, SHORT_TTL, Truth},
 };
 
 fn holds(truth: &Truth, peer: &PeerId, kind: RecordKind, key: &Key) -> bool {
@@ -51,6 +51,10 @@ pub(super) async fn check_command(network: &mut Network, outcome: &Outcome, befo
         "restart" => world.demo.nodes.iter().all(|node| before.contains_key(&node.peer)),
         _ => match parse_command(line, &world.state, &world.demo).expect("a valid command") {
             Command::Node(NodeCommand::Remove { key }) => !has_held(&own, RecordKind::Value, &key),
+            Command::Node(NodeCommand::Unprovide { key }) => {
+                before[&own].records.with_key(&key).all(|record| record.identity.provider() != Some(own))
+                    || world.state.session.record_ttl == SHORT_TTL
+            }
             Command::Node(NodeCommand::Forget { peer }) => !neighbors.contains(&peer),
             _ => false,
         },

@@ -19,14 +19,14 @@ use crate::common::{
 };
 
 /// Returns a pane of a node's latest query.
-fn query_view(network: &Network, member: &str, pane: Pane) -> String {
+pub(super) fn query_view(network: &Network, member: &str, pane: Pane) -> String {
     let world = network.members[member].live();
     let query = typed_queries(&world).max_by_key(|query| query.id).expect("a query has run");
     draw(&with_query(&world, query).with_pane(pane)).text()
 }
 
 /// Returns F7 for a node's only value, or for its record of a provider.
-fn record_view(network: &Network, member: &str, provider: Option<&str>) -> String {
+pub(super) fn record_view(network: &Network, member: &str, provider: Option<&str>) -> String {
     let world = network.members[member].live();
     let provider = provider.map(|name| network.members[name].peer());
     let (id, _) = world

@@ -32,7 +32,7 @@ use crate::common::{
 
 pub(super) const RETRY_INTERVAL: Duration = Duration::from_millis(100);
 const IDS: &str = "1,4,7,10,11,13,14";
-const SHORT_TTL: Duration = Duration::from_secs(20);
+pub(super) const SHORT_TTL: Duration = Duration::from_secs(20);
 
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Setup {

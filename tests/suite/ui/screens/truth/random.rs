@@ -25,7 +25,20 @@ fn record_command(rng: &mut Rng) -> String {
     let key = pick(rng, &["foo", "foo", "12", "hash:film"]);
     match pick(
         rng,
-        &["put", "put", "put", "get", "get", "copies", "remove", "provide", "providers", "copies --providers"],
+        &[
+            "put",
+            "put",
+            "put",
+            "get",
+            "get",
+            "copies",
+            "remove",
+            "provide",
+            "provide",
+            "unprovide",
+            "providers",
+            "copies --providers",
+        ],
     ) {
         "put" => format!("put {key} v{}", rng.u16(..)),
         command => format!("{command} {key}"),
