@@ -19,6 +19,7 @@ mod input;
 mod layout;
 mod lectures;
 mod lessons;
+mod missed_update;
 mod pictures;
 mod playback;
 mod replay;

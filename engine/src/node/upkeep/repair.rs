@@ -24,7 +24,7 @@ use std::time::SystemTime;
 
 use super::{FoundCopy, entry::Entry};
 use crate::{
-    dht::{Digest, Version},
+    dht::{Digest, PeerId, Version},
     node::store::HeldValue,
 };
 
@@ -115,6 +115,18 @@ impl<'a> Comparison<'a, '_> {
     fn may_be_update(&self, copy: &FoundCopy) -> bool {
         let is_at_former_holder = self.entry.witnessed_at(&copy.holder).is_some();
         is_at_former_holder || (self.entry.was_away && !self.was_replaced_by_this_node(copy))
+    }
+
+    /// Returns the peers that still hold a value which an earlier run of this node has replaced.
+    ///
+    /// Someone may have put that value again on purpose. So another peer must still have this node's value, and the
+    /// holder must not have been seen with it.
+    pub(super) fn stale_holders(&self) -> Vec<PeerId> {
+        if self.found.iter().all(|copy| self.has_other_value(copy)) {
+            return Vec::new();
+        }
+        let stale = self.found.iter().filter(|copy| self.was_replaced_by_this_node(copy) && !self.may_be_update(copy));
+        stale.map(|copy| copy.holder).collect()
     }
 
     /// Returns whether the data directory lists a copy among this node's earlier values.

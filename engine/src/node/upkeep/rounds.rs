@@ -76,18 +76,18 @@ impl Upkeep {
     /// Continues a job whose lookup has ended. If the values differ, their holders must have been asked for versions.
     pub(in crate::node) fn on_looked_up(
         &mut self,
-        job: Job,
+        mut job: Job,
         result: &JobResult,
         node: &mut impl LocalNode,
         now: Instant,
     ) {
-        let key = &job.record.key;
         if result.responders.is_empty() {
             return self.end_job(&job, Outcome::Failed, now);
         }
-        if self.settings.is_versioned(&job.record) && self.compare_copies(&job, result, node, now).is_break() {
+        if self.settings.is_versioned(&job.record) && self.compare_copies(&mut job, result, node, now).is_break() {
             return self.end_job(&job, Outcome::Failed, now);
         }
+        let key = &job.record.key;
         let (Some(entry), Some(held)) = (self.schedule.get_current(&job.record, job.generation), node.held(key)) else {
             return self.end_job(&job, Outcome::Done, now);
         };
@@ -107,9 +107,11 @@ impl Upkeep {
     }
 
     /// Replaces this node's copy if it yields to another, which cancels the job. Breaks if that cannot be told yet.
+    ///
+    /// If the copy stays, the peers that have missed its `put` are added to those that wait for the job.
     fn compare_copies(
         &mut self,
-        job: &Job,
+        job: &mut Job,
         result: &JobResult,
         node: &mut impl LocalNode,
         now: Instant,
@@ -128,7 +130,7 @@ impl Upkeep {
         };
         let comparison = Comparison { held, entry, found: &result.copies, expiry_of: &expiry_of };
         match comparison.decide() {
-            Repair::Keep => {}
+            Repair::Keep => job.waiting_peers.extend(comparison.stale_holders()),
             Repair::Undecided => return ControlFlow::Break(()),
             Repair::Outdated(copy) => {
                 let peers = comparison.count(copy.stamp.digest);

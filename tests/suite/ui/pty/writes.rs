@@ -12,7 +12,7 @@ use crate::common::{
     wait::wait_until,
 };
 
-fn ask(server: &Server, line: &str) -> String {
+pub(super) fn ask(server: &Server, line: &str) -> String {
     combined_output(&kadscope().args(["attach", &server.socket(), "-c", line]).run_to_end().expect("failed to attach"))
 }
 
