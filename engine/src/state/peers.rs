@@ -377,7 +377,7 @@ impl Peers {
                 // Nobody redials such a peer, so nothing would ever end its silence.
                 _ if !peer.is_in_table => None,
                 Failure::TimedOut => Some(now),
-                // A silent peer stays silent, because libp2p also reports a QUIC timeout as a close by the peer.
+                // A silent peer stays silent, because old recordings report a QUIC timeout as a close by the peer.
                 Failure::ClosedThere => peer.failed_at,
                 _ => None,
             };
@@ -385,9 +385,10 @@ impl Peers {
         })
     }
 
-    /// Removes a peer that has just disconnected, if it will never be back.
+    /// Removes a peer that has just disconnected, if it will never be back, or has visited without sending anything.
     pub(super) fn remove_if_temporary(&mut self, id: PeerId) {
-        if self.get(&id).is_some_and(|peer| peer.is_temporary() && !peer.is_in_table) {
+        let is_anonymous = |peer: &Peer| peer.is_hidden() && peer.agent.is_none() && peer.sources.is_empty();
+        if self.get(&id).is_some_and(|peer| (peer.is_temporary() || is_anonymous(peer)) && !peer.is_in_table) {
             self.remove(id);
         }
     }

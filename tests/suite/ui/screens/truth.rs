@@ -62,6 +62,7 @@ async fn overwrites_and_removals() {
         "bob: get foo",
         "alice: put foo one",
         "alice: provide hash:film",
+        "bob: copies --providers hash:film",
         "bob: put foo two",
         "bob: remove foo",
         "alice: copies foo",
