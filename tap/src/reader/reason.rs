@@ -349,7 +349,8 @@ fn classify_quic(error: &quic::Error) -> Option<Failure> {
     match error {
         quic::Error::HandshakeTimedOut => Some(Failure::TimedOut),
         quic::Error::Reach(_) => Some(Failure::Unreachable),
-        // The connection was closed during the handshake. libp2p does not expose the reason.
+        // libp2p hides quinn's error, but passes on its text.
+        quic::Error::Connection(error) if error.to_string() == "timed out" => Some(Failure::TimedOut),
         quic::Error::Connection(_) => Some(Failure::ClosedThere),
         quic::Error::Io(error) => Some(from_error_chain(error)),
         _ => None,
