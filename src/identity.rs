@@ -5,6 +5,7 @@
 mod formats;
 
 pub use formats::KeyError;
+pub(crate) use formats::is_declared_key;
 
 use std::{
     fs::{self, File},

@@ -30,8 +30,8 @@
 //! | [`stderr`] | | messages on standard error |
 //! | [`history`] | | saves the command history between runs |
 //! | [`log`] | | writes the log to a file |
-//! | [`safeguard`] | | keeps commands from overwriting the files that kadscope needs |
 //! | [`identity`] | | the private key that gives a node the same peer ID in every run |
+//! | [`safeguard`] | identity | keeps commands from overwriting the files that kadscope needs |
 //! | [`certificate`] | | loads the certificates for secure WebSocket |
 //! | [`metrics`] | | exports a node's statistics to Prometheus |
 //! | [`check`] | stderr | checks recorded lookups against the Kademlia rules |

@@ -5,13 +5,13 @@ use std::{
     sync::{PoisonError, RwLock},
 };
 
+use crate::identity;
 use kadscope_engine::{
     command::{Destination, SessionCommand},
     data::DataDir,
     encoding,
     files::is_same_regular_file,
 };
-use libp2p::identity::Keypair;
 
 /// The first line of a swarm key's file.
 pub(crate) const SWARM_KEY_HEADER: &str = "/key/swarm/psk/1.0.0/";
@@ -81,7 +81,7 @@ fn is_private_key(path: &Path) -> bool {
     let Ok(bytes) = encoding::read_small_file(path) else { return false };
     let is_pem_header = |line: &str| line.starts_with("-----BEGIN ") && line.ends_with("PRIVATE KEY-----");
     let text = encoding::decode(&bytes).unwrap_or_default();
-    Keypair::from_protobuf_encoding(&bytes).is_ok()
+    identity::is_declared_key(&bytes)
         || text.trim_start().starts_with(SWARM_KEY_HEADER)
         || text.lines().map(str::trim).any(is_pem_header)
 }

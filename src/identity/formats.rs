@@ -63,6 +63,12 @@ pub enum KeyError {
     PeerIdMismatch(PeerId),
 }
 
+/// Returns whether the bytes are a private key in a binary format or a configuration file that says so.
+pub(crate) fn is_declared_key(bytes: &[u8]) -> bool {
+    matches!(parse_self_describing(bytes), Some(Ok(_)))
+        || encoding::decode(bytes).is_some_and(|text| parse_json_config(&text).is_ok())
+}
+
 /// Detects the format of a private key and parses it.
 pub(super) fn parse_key(bytes: &[u8]) -> Result<Keypair, KeyError> {
     if let Some(result) = parse_self_describing(bytes) {
