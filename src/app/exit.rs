@@ -152,7 +152,8 @@ fn describe_losses(refused: usize, failed: usize, unfinished: usize) -> Option<S
         "{} refused because too many queries were running (use `kadscope run FILE` for large batches)",
         inflect(refused, "was", "were")
     );
-    let losses = [(refused, refusal.as_str()), (failed, "failed"), (unfinished, "did not finish")];
+    let failure = inflect(failed, "failed or was not confirmed", "failed or were not confirmed");
+    let losses = [(refused, refusal.as_str()), (failed, failure), (unfinished, "did not finish")];
     let losses = losses.into_iter().filter(|(count, _)| *count > 0);
     let clauses: Vec<String> = losses.map(|(count, fate)| format!("{} {fate}", pluralize(count, "write"))).collect();
     (!clauses.is_empty()).then(|| clauses.join("; "))

@@ -14,8 +14,9 @@ use super::{escape, has_hung_up};
 /// frame, and a paste is a single event.
 const EVENT_QUEUE_CAPACITY: usize = 64;
 
-/// How often to check for a hangup while no input arrives.
-const HANGUP_CHECK_INTERVAL: Duration = Duration::from_secs(1);
+/// How often to check for a hangup, or for the end of the explorer. A poll that outlasts the explorer swallows the next
+/// line that is typed for the shell, so it must end before anyone can type one.
+const POLL_INTERVAL: Duration = Duration::from_millis(100);
 
 /// The longest pause between two characters of one escape sequence.
 const ESCAPE_SEQUENCE_TIMEOUT: Duration = Duration::from_millis(20);
@@ -38,7 +39,7 @@ pub fn spawn_event_reader() -> io::Result<mpsc::Receiver<Event>> {
 fn forward_events(sender: &mpsc::Sender<Event>) {
     let mut focus_clicks = FocusClickFilter::default();
     // This polls with a timeout, because a blocking read never returns after a hangup.
-    while let Ok(has_event) = event::poll(HANGUP_CHECK_INTERVAL) {
+    while let Ok(has_event) = event::poll(POLL_INTERVAL) {
         // Once the explorer has closed, input belongs to the next one, e.g. that of the next lesson.
         if sender.is_closed() {
             return;

@@ -1,12 +1,15 @@
 //! A write reaches its peers, or the user learns that it did not.
 
-use std::{fs, path::Path};
+use std::{fs, path::Path, thread, time::Duration};
+
+use data_encoding::BASE64;
 
 use super::{path_in, server::Server, wait_for_file_text, write_file};
 use crate::common::{
     assertions::{assert_contains, assert_not_contains},
     child::Process,
-    process::{RunToEnd as _, combined_output, kadscope, loopback_args, run_kadscope},
+    identity::new_identity,
+    process::{KADSCOPE_BIN, RunToEnd as _, combined_output, kadscope, loopback_args, run_kadscope},
     temp_dir,
     terminal::{Terminal, key, unwrap_lines},
     wait::wait_until,
@@ -53,6 +56,37 @@ fn quit_lets_earlier_writes_finish() {
     wait_for_records(&server, "20 provider records");
     assert_contains(&ask(&server, "records"), "value blue");
     assert_eq!(server.read("value"), "blue");
+}
+
+#[test]
+fn line_typed_while_a_write_is_awaited_reaches_the_shell() {
+    let server = Server::start(&[]);
+    let script = r#""$0" "$@"; echo exited; read -r line; echo "the shell got $line"; read -r line"#;
+    let address = server.address();
+    let args = [&["-c", script, KADSCOPE_BIN], &loopback_args(&["--peer", &address])[..]].concat();
+    let mut shell = Terminal::start_program("sh", &args, &[]);
+    shell.wait_for("Routing table · 1 peer");
+    server.signal("STOP");
+    shell.run("put color red\rquit", "waiting for 1 write");
+    // Nothing announces the end of the last poll for input, so this takes as long as a fast typist would.
+    thread::sleep(Duration::from_millis(700));
+    shell.type_line("hello");
+
+    shell.wait_for("the shell got hello");
+    shell.wait_for_wrapped("1 write failed or was not confirmed");
+}
+
+/// This pins the text of quinn's error, which is all that libp2p-quic reveals of it.
+#[test]
+fn idle_quic_peer_that_freezes_has_timed_out() {
+    let listen = ["--no-mdns", "--listen", "/ip4/127.0.0.1/udp/0/quic-v1"];
+    let peer = Process::start(kadscope().args(["run", "--json", "--mode", "server", "-"]).args(listen));
+    let address = peer.read_listen_address();
+    let node = Process::start(kadscope().args(["run", "--json", "--peer", &address, "-"]).args(listen));
+    node.wait_for(r#""event":"query_finished""#);
+
+    peer.send_signal("STOP");
+    assert_contains(&node.wait_for(r#""event":"disconnected""#), r#""failure":"timed_out""#);
 }
 
 #[test]
@@ -160,13 +194,26 @@ fn viewer_overwrites_no_private_key() {
         write_file(&server.folder, name, sample.expect("the sample exists"))
     };
 
-    for path in [server.path("key"), copy_sample("ed25519.pem"), copy_sample("swarm.key")] {
+    let keypair = new_identity();
+    let secret = BASE64.encode(&keypair.to_protobuf_encoding().expect("the key can be encoded"));
+    let kubo = write_file(&server.folder, "config", format!("\u{feff}{{\"Identity\": {{\"PrivKey\": \"{secret}\"}}}}"));
+    let js = write_file(&server.folder, "peer-id.json", format!("{{\"privKey\": \"{secret}\"}}"));
+    for path in
+        [server.path("key"), kubo, js].into_iter().chain(["ed25519.pem", "rsa.pk8", "swarm.key"].map(copy_sample))
+    {
         let before = fs::read(&path).ok();
         assert_contains(&ask(&server, &format!("get --output {path} color")), "it is a private key");
         assert_contains(&ask(&server, &format!("screen {path}")), "it is a private key");
         assert_eq!(fs::read(&path).ok(), before);
     }
-    for path in [copy_sample("fullchain.pem"), write_file(&server.folder, "raw", [7; 32])] {
+    let harmless = [
+        copy_sample("fullchain.pem"),
+        write_file(&server.folder, "raw", [7; 32]),
+        write_file(&server.folder, "digest", BASE64.encode(&[7; 32])),
+        write_file(&server.folder, "public", keypair.public().encode_protobuf()),
+        write_file(&server.folder, "other.json", r#"{"Identity": "alice"}"#),
+    ];
+    for path in harmless {
         ask(&server, &format!("get --output {path} color"));
         assert_eq!(fs::read_to_string(path).ok().as_deref(), Some("blue"));
     }
