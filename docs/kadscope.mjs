@@ -50,8 +50,9 @@ export async function * seen (kind, key, events) {
         rpc('answered', peer, { closer: names(event.closer) })
         if (record) line('record_found', { query, peer, value: bytes(record.value) })
       }
-      if (name === 'QUERY_ERROR' && messages.has(peer)) rpc('failed', peer, { failure: 'other', reason: event.error.message })
+      if (name === 'QUERY_ERROR' && messages.has(peer)) rpc('failed', peer, { failure: 'other', reason: event.error?.message || 'unknown error' })
       if (name === 'VALUE') line('record_found', { query, peer: peer === me ? undefined : peer, value: bytes(event.value) })
+      if (name === 'VALUE') line('value_chosen', { query, value: bytes(event.value), by: 'tie' }) // js-libp2p gives no reason
       if (name === 'PROVIDER') names(event.providers).forEach(peer => line('provider_found', { query, peer }))
       if (name === 'FINAL_PEER') closest.push(peer)
       yield event

@@ -79,7 +79,9 @@ async fn main() -> Result<(), Box<dyn Error>> {
 }
 
 /// Starts the query for a line of input. The results arrive later as swarm events.
-fn run_command(kad: &mut kad::Behaviour<MemoryStore>, line: &str) -> Result<(), Box<dyn Error>> {
+///
+/// This takes the `Tap` rather than the `kad::Behaviour` inside, so that the viewer can show each query's source line.
+fn run_command(kad: &mut Tap<MemoryStore>, line: &str) -> Result<(), Box<dyn Error>> {
     let mut words = line.trim().splitn(3, ' ');
     let command = words.next().unwrap_or_default();
     let key = words.next().unwrap_or_default();

@@ -177,6 +177,8 @@ fn example_program_and_kadscope_share_values_side_by_side() {
     program.send_line("GET answer");
     program.wait_for("Got answer = 42");
     viewer.wait_for("get answer: 42");
+    viewer.resize(40, 200);
+    viewer.wait_for("kv-store.rs:");
 }
 
 #[test]

@@ -20,7 +20,7 @@ use std::{
 
 use kadscope_engine::{
     dht::{Direction, NodeEvent, Phase, Reply, Rpc, RpcKind, Timestamp},
-    event::Event,
+    recording::line::{DecodedLine, decode_line},
     state::State,
 };
 use libp2p::{PeerId, kad::RecordKey};
@@ -186,13 +186,14 @@ fn docs_dir() -> PathBuf {
 /// Applies a program's output to a new state, as a viewer would.
 fn replay(output: &[u8]) -> State {
     let text = str::from_utf8(output).expect("the output is not UTF-8");
-    let mut events = text.lines().map(parse_event);
-    let mut state = match events.next() {
+    let mut lines = text.lines();
+    let mut state = match lines.next().map(parse_event) {
         Some(NodeEvent::Session(session)) => State::new(session),
         other => panic!("the output should start with a session, but starts with {other:?}"),
     };
-    for event in events {
-        state.apply(&Event::Node(event), Timestamp::default());
+    for line in lines {
+        let Ok(DecodedLine::Event(_, event)) = decode_line(line.as_bytes()) else { panic!("cannot read {line}") };
+        state.apply(&event, Timestamp::default());
     }
     state
 }
@@ -225,7 +226,10 @@ fn javascript_glue_in_manual_shows_a_lookup() {
         async function * get () {{
             const messageName = 'GET_VALUE'
             yield {{ name: 'SEND_QUERY', messageName, to: '{far}' }}
-            yield {{ name: 'PEER_RESPONSE', messageName, from: '{far}', closer: [{{ id: '{near}' }}] }}
+            yield {{ name: 'PEER_RESPONSE', messageName, from: '{far}', closer: [{{ id: '{near}' }}], record: {{ value: bytes('other') }} }}
+            for (const from of ['{second}', '{failing}']) yield {{ name: 'SEND_QUERY', messageName, to: from }}
+            yield {{ name: 'PEER_RESPONSE', messageName, from: '{second}', closer: [], record: {{ value: bytes('other') }} }}
+            yield {{ name: 'QUERY_ERROR', from: '{failing}', error: {{}} }}
             yield {{ name: 'SEND_QUERY', messageName, to: '{near}' }}
             yield {{ name: 'PEER_RESPONSE', messageName, from: '{near}', closer: [] }}
             yield {{ name: 'VALUE', from: '{near}', value: bytes('hello') }}
@@ -233,7 +237,9 @@ fn javascript_glue_in_manual_shows_a_lookup() {
         }}
         begin({{ peerId: '{local}' }})
         for await (const event of seen('get', bytes('greeting'), get())) if (event.name === 'VALUE') break",
-        docs_dir().join("kadscope.mjs").display().to_string()
+        docs_dir().join("kadscope.mjs").display().to_string(),
+        second = PeerId::random(),
+        failing = PeerId::random(),
     );
     if !has_tool("node") {
         return;
@@ -247,10 +253,11 @@ fn javascript_glue_in_manual_shows_a_lookup() {
     let state = replay(&output.stdout);
     let query = state.queries.iter().next().expect("no query was reported");
     let verdict = query.verdict.as_ref().expect("the query did not finish");
-    assert!(verdict.text.contains("hello"), "{}", verdict.text);
-    assert_eq!(query.requests, 2);
-    assert_eq!(query.responses, 2);
-    assert_eq!(query.lookup().expect("the query has no lookup").peers.len(), 2);
+    assert!(verdict.text.starts_with("hello"), "{}", verdict.text);
+    assert_eq!(query.requests, 4);
+    assert_eq!(query.responses, 3);
+    assert_eq!(query.lookup_peers().filter(|peer| peer.failure.is_some()).count(), 1);
+    assert_eq!(query.lookup().expect("the query has no lookup").peers.len(), 4);
 }
 
 #[cfg(unix)]
