@@ -15,7 +15,7 @@ use crate::{
         panes::queries::idle::LessonFigure,
         widgets::{
             ascii,
-            canvas::{Canvas, render, split_top, to_u16},
+            canvas::{Canvas, render, split_top, to_u16, visible_cells},
             frame::Legend,
             layout::Layout,
             text,
@@ -63,7 +63,7 @@ fn render_figure(scene: &Scene, width: u16) -> Buffer {
 fn to_text(buffer: &Buffer) -> String {
     let mut text = String::new();
     for row in buffer.content.chunks(usize::from(buffer.area.width.max(1))) {
-        let line: String = row.iter().map(Cell::symbol).collect();
+        let line: String = visible_cells(row).into_iter().map(Cell::symbol).collect();
         text.push_str(line.trim_end());
         text.push('\n');
     }

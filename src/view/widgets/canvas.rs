@@ -168,5 +168,20 @@ pub(crate) fn render_lines(width: u16, height: u16, draw: impl FnOnce(&mut Canva
     let area = Rect::new(0, 0, width, height);
     let buffer = render(width, height, |frame| draw(&mut Canvas::new(frame, Layout::for_figure(area)), area));
     let to_span = |cell: &Cell| Span::styled(cell.symbol().to_owned(), cell.style());
-    buffer.content.chunks(usize::from(width.max(1))).map(|row| row.iter().map(to_span).collect()).collect()
+    buffer
+        .content
+        .chunks(usize::from(width.max(1)))
+        .map(|row| visible_cells(row).into_iter().map(to_span).collect())
+        .collect()
+}
+
+/// Returns the cells of a row, without those that a wide character covers.
+pub(crate) fn visible_cells(row: &[Cell]) -> Vec<&Cell> {
+    let mut cells = Vec::new();
+    let mut column = 0;
+    while let Some(cell) = row.get(column) {
+        cells.push(cell);
+        column += Span::raw(cell.symbol()).width().max(1);
+    }
+    cells
 }

@@ -91,15 +91,25 @@ impl SpanBuilder<'_> {
     /// the added text become links.
     fn skip(&mut self, start: usize, end: usize) {
         let text = self.source.get(self.offset..start).unwrap_or_default();
-        for piece in LinkFinder::new().kinds(&[LinkKind::Url]).spans(text) {
-            let mut span = self.span(piece.as_str());
-            if span.link.is_none() && piece.kind().is_some() && is_web_url(piece.as_str()) {
-                span.link = Some(piece.as_str().to_owned());
+        for piece in LinkFinder::new().kinds(&[LinkKind::Url]).spans(&blank_wide_punctuation(text)) {
+            let content = &text[piece.start()..piece.end()];
+            let mut span = self.span(content);
+            if span.link.is_none() && piece.kind().is_some() && is_web_url(content) {
+                span.link = Some(content.to_owned());
             }
             self.spans.push(span);
         }
         self.offset = end;
     }
+}
+
+/// Replaces CJK and full-width punctuation with blanks, so that it ends a link. Each of these characters takes three
+/// bytes, so all offsets stay the same.
+fn blank_wide_punctuation(text: &str) -> String {
+    text.replace(
+        |c: char| matches!(c, '\u{3000}'..='\u{303f}' | '\u{ff01}'..='\u{ff65}') && !c.is_alphanumeric(),
+        "   ",
+    )
 }
 
 #[cfg(test)]
@@ -129,6 +139,11 @@ mod tests {
     #[test]
     fn emphasis_code_and_links_are_recognized() {
         let cases = [
+            ("详见https://a.example/kad。下一步", "详见{https://a.example/kad https://a.example/kad}。下一步"),
+            (
+                "https://a.example/Schlüssel/网络，好",
+                "{https://a.example/Schlüssel/网络 https://a.example/Schlüssel/网络}，好",
+            ),
             ("*One* copy", "{em:One} copy"),
             ("Run `get *a*`.", "Run {code:get *a*}."),
             ("*only `k`*", "{em:only }{em:{code:k}}"),

@@ -1,6 +1,6 @@
 //! Text helpers for the terminal: escaping, truncating and wrapping at grapheme boundaries, and formatting times.
 
-use std::borrow::Cow;
+use std::{borrow::Cow, iter};
 
 use ratatui::text::{Line, Span};
 use unicode_segmentation::UnicodeSegmentation;
@@ -101,11 +101,11 @@ pub(crate) fn wrap(text: &str, max_width: usize) -> Vec<String> {
     let mut lines = Vec::new();
     let mut line = String::new();
     let mut used = 0;
-    for mut word in text.split(' ') {
-        let gap = usize::from(!line.is_empty());
+    for (index, mut word) in text.split(' ').flat_map(|word| unbreakable_parts(word).enumerate()) {
+        let gap = usize::from(index == 0 && !line.is_empty());
         let mut head = fitting_prefix(word, max_width);
         if head.len == word.len() && used + gap + head.width <= max_width {
-            if !line.is_empty() {
+            if gap > 0 {
                 line.push(' ');
             }
             line.push_str(word);
@@ -132,6 +132,32 @@ pub(crate) fn wrap(text: &str, max_width: usize) -> Vec<String> {
     }
     lines.push(line);
     lines
+}
+
+/// Splits a word wherever a line may break inside it. Chinese and Japanese have no spaces between their words.
+fn unbreakable_parts(word: &str) -> impl Iterator<Item = &str> {
+    let mut rest = Some(word);
+    iter::from_fn(move || {
+        let text = rest?;
+        let end = first_break(text);
+        rest = end.map(|end| &text[end..]);
+        Some(&text[..end.unwrap_or(text.len())])
+    })
+}
+
+fn first_break(word: &str) -> Option<usize> {
+    const OPENING: &str = "（［｛〈《「『【〔";
+    const CLOSING: &str = "，。、．！？：；）］｝〉》」』】〕・ー々\u{3099}\u{309a}";
+
+    if word.is_ascii() {
+        return None;
+    }
+    let is_cjk = |c: char| matches!(c, '\u{3000}'..='\u{30ff}' | '\u{3400}'..='\u{9fff}' | '\u{ff01}'..='\u{ff60}');
+    let mut pairs = word.chars().zip(word.char_indices().skip(1));
+    let (_, (index, _)) = pairs.find(|&(before, (_, after))| {
+        is_cjk(before) && is_cjk(after) && !OPENING.contains(before) && !CLOSING.contains(after)
+    })?;
+    Some(index)
 }
 
 /// Escapes a text and wraps it into lines of at most `max_width` columns.
@@ -215,6 +241,13 @@ mod tests {
         assert_eq!(truncate("e\u{301}e\u{301}e\u{301}", 2), "e\u{301}…");
         assert_eq!(truncate("hello", 1), "…");
         assert_eq!(truncate("hello", 0), "");
+    }
+
+    #[test]
+    fn lines_break_between_wide_characters_but_not_at_their_punctuation() {
+        assert_eq!(wrap("在 Kademlia 网络中，每个节点。", 18), ["在 Kademlia 网络", "中，每个节点。"]);
+        assert_eq!(wrap("网络（节点）", 6), ["网络", "（节", "点）"]);
+        assert_eq!(wrap("분산 해시테이블", 12), ["분산", "해시테이블"]);
     }
 
     #[test]
