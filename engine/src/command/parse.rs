@@ -32,7 +32,36 @@ pub fn parse(line: &str, context: Context) -> Result<Command, ParseError> {
     if starts_with_command && let Some(span) = find_second_command(line) {
         return Err(ParseError::new(span, "type one command per line"));
     }
-    Err(error)
+    Err(explain_full_width(line, &error, context).unwrap_or(error))
+}
+
+/// Points out the full-width characters in a refused word, which Chinese and Japanese input methods type in place of
+/// ASCII. The original message is kept only if the word would be refused in ASCII too.
+fn explain_full_width(line: &str, error: &ParseError, context: Context) -> Option<ParseError> {
+    let word = line.get(error.span.clone())?;
+    let ascii: String = word.chars().map(to_half_width).collect();
+    if ascii == word {
+        return None;
+    }
+
+    let mut corrected = line.to_owned();
+    corrected.replace_range(error.span.clone(), &ascii);
+    let is_still_refused = parse_strict(&corrected, context).is_err_and(|other| other.span.start == error.span.start);
+    let hint = format!(
+        "`{}` has a full-width character; its ASCII form is `{}`",
+        sanitize_input(word),
+        sanitize_input(&ascii)
+    );
+    let message = if is_still_refused { format!("{error} ({hint})") } else { hint };
+    Some(ParseError::new(error.span.clone(), message))
+}
+
+fn to_half_width(character: char) -> char {
+    let offset = u32::from('！') - u32::from('!');
+    match character {
+        '！'..='～' => char::from_u32(u32::from(character) - offset).unwrap_or(character),
+        _ => character,
+    }
 }
 
 /// Parses a key as `providers` does, which accepts all of its forms.

@@ -23,6 +23,25 @@ fn address_with_a_truncated_peer_id_says_so() {
 }
 
 #[test]
+fn refused_word_with_a_full_width_character_is_given_in_ascii() {
+    for (line, ascii) in
+        [("be far：1", "far:1"), ("dial laptop：4001", "laptop:4001"), ("ＧＥＴ a", "GET"), ("spawn ３", "3")]
+    {
+        assert_contains(&parse_error(line), &format!("has a full-width character; its ASCII form is `{ascii}`"));
+    }
+    assert_contains(&parse_error("get a 好！"), "unexpected argument");
+    let put = parse("put ａ：１ 好！", Context::new(&|_| NameMatch::None));
+    assert_eq!(put.map(|command| command.to_string()), Ok("put ａ：１ 好！".to_owned()));
+}
+
+#[test]
+fn path_with_a_space_needs_quotes() {
+    for line in [r"put --file my\ notes.txt doc", "get --output my notes.txt doc"] {
+        assert_contains(&parse_error(line), "quote a path with spaces");
+    }
+}
+
+#[test]
 fn familiar_words_lead_to_their_commands() {
     assert_eq!(
         parse("FIND_VALUE a", Context::new(&|_| NameMatch::None)).map(|command| command.to_string()),

@@ -51,6 +51,8 @@ pub(in crate::command) struct ArgumentReader<'a> {
     context: Context<'a>,
     /// The syntax that errors show, if an option has changed it.
     pub(in crate::command) syntax: Option<&'static str>,
+    /// Whether a path was given without quotes, so that a surplus word may be due to a space in it.
+    has_bare_path: bool,
     /// How the key or peer argument was interpreted, if it is more than plain text.
     pub(in crate::command) interpretation: Option<Interpretation>,
 }
@@ -63,7 +65,7 @@ impl<'a> ArgumentReader<'a> {
         spec: &'static CommandSpec,
         context: Context<'a>,
     ) -> Self {
-        Self { line, words, spec, context, syntax: None, interpretation: None }
+        Self { line, words, spec, context, syntax: None, has_bare_path: false, interpretation: None }
     }
 
     /// Parses the rest of the line as the value of a record: text, or hex digits after an unquoted `0x`.
@@ -107,6 +109,7 @@ impl<'a> ArgumentReader<'a> {
         if word.unquoted().is_empty() {
             return Err(self.error(&word, "the file name is empty"));
         }
+        self.has_bare_path = word.unquoted() == word.raw;
         Ok(files::expand_tilde(word.unquoted()))
     }
 
@@ -541,8 +544,10 @@ impl<'a> ArgumentReader<'a> {
     }
 
     fn unexpected(&self, word: &Word<'_>) -> ParseError {
-        let problem = if option_name(word.raw).is_some() { "unknown option" } else { "unexpected argument" };
-        self.error(word, format!("{problem} {} (usage: {})", sanitize_input(word.raw), self.usage()))
+        let is_option = option_name(word.raw).is_some();
+        let problem = if is_option { "unknown option" } else { "unexpected argument" };
+        let hint = if self.has_bare_path && !is_option { "; quote a path with spaces" } else { "" };
+        self.error(word, format!("{problem} {} (usage: {}){hint}", sanitize_input(word.raw), self.usage()))
     }
 
     fn error(&self, word: &Word<'_>, message: impl Display) -> ParseError {
