@@ -48,12 +48,18 @@ fn to_candidate(interface: if_addrs::Interface) -> Option<Candidate> {
 }
 
 fn choose_address(default_route: Option<IpAddr>, candidates: &[Candidate]) -> Option<IpAddr> {
-    let mut broadcasting = candidates.iter().filter(|candidate| candidate.can_broadcast);
+    let mut broadcasting =
+        candidates.iter().filter(|candidate| candidate.can_broadcast && !is_proxy(candidate.address));
     if broadcasting.clone().any(|candidate| default_route == Some(candidate.address.into())) {
         return default_route;
     }
     let physical = broadcasting.find(|candidate| !is_virtual(&candidate.interface));
     physical.map(|candidate| candidate.address.into()).or(default_route)
+}
+
+/// Proxies such as Clash give their adapter an address in 198.18.0.0/15, which is reserved for benchmarks.
+fn is_proxy(address: Ipv4Addr) -> bool {
+    matches!(address.octets(), [198, 18 | 19, ..])
 }
 
 fn is_virtual(interface: &str) -> bool {
@@ -86,6 +92,15 @@ mod tests {
     fn physical_interface_wins_over_tunnel_and_docker() {
         assert_eq!(choose_address(Some(TUNNEL.into()), &candidates()), Some(ETHERNET.into()));
         assert_eq!(choose_address(None, &candidates()), Some(ETHERNET.into()));
+    }
+
+    #[test]
+    fn local_network_wins_over_the_adapter_of_a_proxy() {
+        let proxy = Ipv4Addr::new(198, 18, 0, 1);
+        let mut all = vec![Candidate { interface: "Meta".to_owned(), address: proxy, can_broadcast: true }];
+        assert_eq!(choose_address(Some(proxy.into()), &all), Some(proxy.into()));
+        all.extend(candidates());
+        assert_eq!(choose_address(Some(proxy.into()), &all), Some(ETHERNET.into()));
     }
 
     #[test]
