@@ -13,6 +13,7 @@ use super::{
     print::Printer,
 };
 use kadscope_engine::{
+    command::command_for_line,
     dht::{Cause, Direction, NodeEvent, QueryId, Rpc, SessionInfo, Timestamp, truncate_chars},
     event::{CommandId, Event, verdict::OutcomeCode},
     format::pluralize,
@@ -203,7 +204,11 @@ impl<'a, W: Write> FileChecker<'a, W> {
                 }
             }
             Event::Stepped { .. } => {
-                if let Some((_, command)) = self.pending_commands.pop_last() {
+                let is_step = |line: &str| command_for_line(line).is_some_and(|spec| spec.name == "step");
+                let step = self.pending_commands.iter().find(|(_, line)| is_step(line)).map(|(id, _)| *id);
+                if let Some(id) = step
+                    && let Some(command) = self.pending_commands.remove(&id)
+                {
                     self.printer.print_command(&self.file_name, &command, OutcomeCode::Ok, at)?;
                 }
             }

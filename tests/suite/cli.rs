@@ -12,3 +12,4 @@ mod logging;
 mod metrics;
 pub(super) mod recording;
 mod resource_limits;
+mod results;

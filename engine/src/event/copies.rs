@@ -24,8 +24,8 @@ use crate::{
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct CopyReport {
     pub kind: RecordKind,
-    /// The k closest peers that responded to the lookup, plus any closer peers that did not. The list is sorted by
-    /// distance and excludes the local node.
+    /// The k closest peers that responded to the lookup, plus those that did not and are closer or among the k
+    /// closest. The list is sorted by distance and excludes the local node.
     pub closest: Vec<PeerCopy>,
     /// Whether the local store also holds the record.
     pub is_stored_locally: bool,

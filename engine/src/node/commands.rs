@@ -35,7 +35,7 @@ impl Node {
             | NodeCommand::Copies { key, .. }
                 if message_size::max_request_size(&key) > MAX_MESSAGE_SIZE =>
             {
-                ctx.finish_command(command_id, key_too_long_answer(&key));
+                ctx.finish_command(command_id, key_too_long_answer(&key, ""));
             }
             NodeCommand::Get { key } => self.queries.get(ctx, command_id, &key),
             NodeCommand::Put { key, value, in_region } => {

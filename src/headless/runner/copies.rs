@@ -45,7 +45,7 @@ async fn print_changes(key: Key, mut state_rx: StateReceiver, demo: watch::Recei
     }
 }
 
-/// A later round gets a notice only if the holders have changed.
+/// A later round gets a notice only if a peer's mark has changed.
 fn is_later_round(notice: &Notice, key: &Key, state: &State) -> bool {
     let NoticeKind::QueryFinished { query, .. } = notice.kind else { return false };
     state

@@ -2,7 +2,10 @@
 
 use super::{PendingCommand, Runner};
 use crate::{
-    headless::{details, mdns_warning, printer::ResultFormat},
+    headless::{
+        details, mdns_warning,
+        printer::{ResultFormat, Stream},
+    },
     script::expect::CheckedResult,
     stderr::print_message,
 };
@@ -92,7 +95,9 @@ impl Runner {
             let is_paused = self.with_state(|state| state.paused.is_some());
             message += if is_paused { "; queries are paused until `resume`" } else { "; the node keeps running it" };
         }
-        self.printer.failure(command.stream(), &message);
+        // A timeout writes no event, so with `--json`, only standard error can tell of it.
+        let stream = if self.printer.format == ResultFormat::Json { Stream::Stderr } else { command.stream() };
+        self.printer.failure(stream, &message);
         self.run_state
             .last_result
             .on_result(command_id, CheckedResult { outcome: OutcomeCode::TimedOut, output: message });

@@ -174,7 +174,7 @@ fn check_put(ctx: &Context, key: &Key, value: &[u8]) -> Option<CommandReply> {
     let ttl = ctx.config.record_ttl.as_secs();
     let message_len = message_size::put_value_size(key, value, ttl);
     if message_size::put_value_size(key, &[], ttl) > MAX_MESSAGE_SIZE {
-        return Some(key_too_long_answer(key));
+        return Some(key_too_long_answer(key, " and counts twice in a `put`"));
     }
     if message_len > MAX_MESSAGE_SIZE {
         let text = format!(
@@ -189,11 +189,11 @@ fn check_put(ctx: &Context, key: &Key, value: &[u8]) -> Option<CommandReply> {
     Some(CommandReply::new(OutcomeCode::Refused, format!("put {}: nothing sent: {reason}", display_key(key))))
 }
 
-/// Builds the error for a key that is too long to fit into a message.
-pub(in crate::node) fn key_too_long_answer(key: &Key) -> CommandReply {
+/// Builds the error for a key that is too long to fit into a message. `remark` follows its size.
+pub(in crate::node) fn key_too_long_answer(key: &Key, remark: &str) -> CommandReply {
     let text = format!(
-        "nothing sent: the key is too long. It is {} bytes, and peers accept messages of at most {MAX_MESSAGE_SIZE} \
-         bytes; use a shorter key, or hash it with hash:TEXT",
+        "nothing sent: the key is too long. It is {} bytes{remark}, and peers accept messages of at most \
+         {MAX_MESSAGE_SIZE} bytes; use a shorter key, or hash it with hash:TEXT",
         key.bytes().len()
     );
     CommandReply::new(OutcomeCode::Refused, text)

@@ -92,14 +92,19 @@ impl CopyRound {
     }
 
     /// Stores the result of the lookup. Unresponsive peers are only kept if they are closer to the key than the
-    /// farthest peer in the result.
-    fn set_closest(&mut self, closest: Vec<kad::PeerInfo>) {
+    /// farthest peer in the result, or are servers among the k closest.
+    fn set_closest(&mut self, closest: Vec<kad::PeerInfo>, k: usize) {
         let key_position = self.target.key.position();
         let distance = |peer: &PeerId| Position::from_peer(peer).distance(&key_position);
-        let farthest = closest.iter().map(|info| distance(&info.peer_id)).max();
+        let mut ranked: Vec<PeerId> = closest.iter().map(|info| info.peer_id).collect();
+        let farthest = ranked.iter().map(distance).max();
+        self.unresponsive.retain(|peer, _| !ranked.contains(peer));
 
-        self.unresponsive
-            .retain(|peer, _| Some(distance(peer)) < farthest && !closest.iter().any(|info| info.peer_id == *peer));
+        let servers = self.unresponsive.iter().filter(|(_, failure)| **failure != Failure::NoProtocol);
+        ranked.extend(servers.map(|(peer, _)| *peer));
+        ranked.sort_by_cached_key(distance);
+        ranked.truncate(k);
+        self.unresponsive.retain(|peer, _| Some(distance(peer)) < farthest || ranked.contains(peer));
         self.closest = closest;
     }
 
@@ -215,7 +220,7 @@ impl Queries {
         found: &[kad::PeerInfo],
     ) -> Vec<PeerId> {
         let me = ctx.local_peer_id;
-        round.set_closest(found.iter().filter(|info| info.peer_id != me).cloned().collect());
+        round.set_closest(found.iter().filter(|info| info.peer_id != me).cloned().collect(), ctx.config.k);
         let recipients: Vec<PeerId> = round.closest.iter().map(|info| info.peer_id).collect();
         if recipients.is_empty() {
             return recipients;

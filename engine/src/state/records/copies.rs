@@ -59,6 +59,10 @@ impl RoundSummary {
         Self { at, holder_count: copies.holder_count(), responder_count: copies.response_count(), marks }
     }
 
+    fn is_canceled(&self) -> bool {
+        self.marks.iter().any(|(_, mark)| *mark == CopyStatus::GivenUp)
+    }
+
     /// Returns what a peer held, or `None` if it was not queried in this round.
     pub fn get(&self, peer: &PeerId) -> Option<CopyStatus> {
         self.marks.iter().find(|(queried, _)| queried == peer).map(|(_, mark)| *mark)
@@ -80,7 +84,7 @@ impl CopyHistory {
         self.entries.iter().rev()
     }
 
-    /// Adds a round. Returns whether the number of holders differs from the previous round.
+    /// Adds a round. Returns whether its marks differ from those of the previous one. Canceled rounds do not count.
     ///
     /// `wall_clock` is the time of day that corresponds to `at`, if it is known.
     pub(in crate::state) fn add_round(
@@ -97,12 +101,36 @@ impl CopyHistory {
         let mut summaries = existing.map(|rounds| rounds.summaries).unwrap_or_default();
 
         let summary = RoundSummary::new(key, copies, at, wall_clock);
-        let has_changed = summaries.back().is_some_and(|previous| previous.holder_count != summary.holder_count);
+        let previous = summaries.iter().rfind(|previous| !previous.is_canceled());
+        let has_changed = !summary.is_canceled() && previous.is_some_and(|previous| previous.marks != summary.marks);
         push_bounded(&mut summaries, summary, MAX_ROUNDS);
 
         let round = RoundResult { query, at, copies: copies.clone() };
         let rounds = CopyRounds { key: key.clone(), kind: copies.kind, latest: round, summaries };
         push_bounded(&mut self.entries, rounds, MAX_KEYS);
         has_changed
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::{dht::Failure, event::PeerCopy};
+
+    #[test]
+    fn any_change_of_the_marks_counts_unless_the_round_was_canceled() {
+        let [first, second] = [PeerId::random(), PeerId::random()];
+        let holding =
+            |peer, value: &str| PeerCopy { has_record: true, value: Some(value.into()), ..PeerCopy::empty(peer) };
+        let mut history = CopyHistory::default();
+        let mut has_changed = |closest: [PeerCopy; 2]| {
+            let report = CopyReport::new(RecordKind::Value, closest.into(), false);
+            history.add_round(QueryId(1), &Key::new("color"), &report, Timestamp::default(), None)
+        };
+
+        assert!(!has_changed([holding(first, "red"), holding(second, "red")]));
+        assert!(has_changed([holding(first, "red"), holding(second, "blue")]));
+        assert!(!has_changed([first, second].map(|peer| PeerCopy::failed(peer, Failure::GivenUp))));
+        assert!(!has_changed([holding(first, "red"), holding(second, "blue")]));
     }
 }
