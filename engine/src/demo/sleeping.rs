@@ -61,7 +61,7 @@ pub(super) struct SleepState {
 /// What a node retains while it sleeps.
 #[derive(Default)]
 struct SavedNode {
-    slept: SavedState,
+    node_state: SavedState,
     /// The routing table, or `None` if it is still the initial one.
     table: Option<SavedTable>,
 }
@@ -222,14 +222,17 @@ impl Network {
             return;
         }
 
-        let slept = match self.sleep.saved.get_mut(&node_index) {
-            Some(saved) => std::mem::take(&mut saved.slept),
+        let node_state = match self.sleep.saved.get_mut(&node_index) {
+            Some(saved) => std::mem::take(&mut saved.node_state),
             None => SavedState { started_at: self.sleep.network_start, ..SavedState::default() },
         };
         info!(target: log_target::DEMO, node = %self.plan.peer(node_index), "waking {node_index}");
         let table = self.restore_table(node_index);
-        let config =
-            node::Config { initial_table: Some(table), saved_state: Some(slept), ..self.plan.node_config(node_index) };
+        let config = node::Config {
+            initial_table: Some(table),
+            saved_state: Some(node_state),
+            ..self.plan.node_config(node_index)
+        };
         self.start_node(node_index, config);
     }
 
@@ -266,21 +269,21 @@ impl Network {
 
         let mut asleep = Vec::new();
         for (node_index, response) in requests {
-            let slept = match response {
+            let node_state = match response {
                 Some(response) => response.await.ok().flatten(),
                 None => None,
             };
-            match slept {
-                Some(slept) => asleep.push((node_index, slept)),
+            match node_state {
+                Some(node_state) => asleep.push((node_index, node_state)),
                 None => self.plan.paths.admit_dials(node_index),
             }
         }
 
         // These tasks are already exiting. Killing them waits until their ports are free.
         self.supervisor.kill_all(asleep.iter().map(|(node_index, _)| *node_index)).await;
-        for (node_index, slept) in asleep {
+        for (node_index, node_state) in asleep {
             info!(target: log_target::DEMO, node = %self.plan.peer(node_index), "{node_index} fell asleep");
-            self.save_state(node_index, slept);
+            self.save_state(node_index, node_state);
             self.plan.paths.mark_asleep(node_index);
         }
     }
@@ -309,10 +312,10 @@ impl Network {
     }
 
     /// Saves what a node needs when it wakes up.
-    fn save_state(&mut self, node_index: NodeIndex, mut slept: SavedState) {
-        let changed_table = slept.table.take();
+    fn save_state(&mut self, node_index: NodeIndex, mut node_state: SavedState) {
+        let changed_table = node_state.table.take();
         let saved = self.sleep.saved.entry(node_index).or_default();
-        saved.slept = slept;
+        saved.node_state = node_state;
         let Some(entries) = changed_table else { return };
 
         let demo = self.demo.borrow();

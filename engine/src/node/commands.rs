@@ -5,7 +5,7 @@ use libp2p::kad::{RoutingUpdate, store::RecordStore as _};
 use super::{
     Node, SubmittedCommand, behaviour,
     message_size::{self, MAX_MESSAGE_SIZE},
-    queries::{self, CopyTarget, RecordScope, key_too_long_answer, write_error_answer},
+    queries::{self, CopyTarget, RecordScope, key_too_long_reply, write_error_reply},
     reachability::not_checked_reply,
     store::record_key,
 };
@@ -35,7 +35,7 @@ impl Node {
             | NodeCommand::Copies { key, .. }
                 if message_size::max_request_size(&key) > MAX_MESSAGE_SIZE =>
             {
-                ctx.finish_command(command_id, key_too_long_answer(&key, ""));
+                ctx.finish_command(command_id, key_too_long_reply(&key, ""));
             }
             NodeCommand::Get { key } => self.queries.get(ctx, command_id, &key),
             NodeCommand::Put { key, value, in_region } => {
@@ -144,7 +144,7 @@ impl Node {
         }
 
         store.remove(&kad_key);
-        let write_error = write_error_answer(self.ctx.kad(), "remove");
+        let write_error = write_error_reply(self.ctx.kad(), "remove");
         let text = format!(
             "remove {}: removed from this node's store; copies on other peers remain until they expire",
             display_key(key)
@@ -162,7 +162,7 @@ impl Node {
 
         self.ctx.kad().stop_providing(&kad_key);
         self.announced_keys.remove(key);
-        let write_error = write_error_answer(self.ctx.kad(), "unprovide");
+        let write_error = write_error_reply(self.ctx.kad(), "unprovide");
         let text = format!(
             "unprovide {}: no longer announced; provider records on other peers remain until they expire",
             display_key(key)

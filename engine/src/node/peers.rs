@@ -17,7 +17,7 @@ mod returned;
 mod warnings;
 
 pub(super) use connected_peer::{ConnectedPeer, ConnectionStatus, IdentifyInfo};
-pub(super) use dial::dial_failure_answer;
+pub(super) use dial::dial_failure_reply;
 #[cfg(feature = "fuzzing")]
 pub use mdns::fuzz_mdns_packet;
 pub(super) use returned::SourcedAddress;

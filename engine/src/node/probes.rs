@@ -32,7 +32,7 @@ use tokio::{sync::mpsc, task::JoinSet};
 
 use super::{
     context::Context,
-    peers::{ConnectionStatus, Peers, SourcedAddress, dial_failure_answer},
+    peers::{ConnectionStatus, Peers, SourcedAddress, dial_failure_reply},
     statistics::Statistic,
     transport::DialLog,
     wire,
@@ -331,7 +331,7 @@ impl Probes {
                 let Some(connected) = peers.connected().get(peer) else { return };
                 if connection_stands_for(peers, peer, &typed.unwrap_or_default()) {
                     *answer =
-                        unreachable_answer(Some(*peer), failure.clone(), Some(connected.connection_status(failure)));
+                        unreachable_reply(Some(*peer), failure.clone(), Some(connected.connection_status(failure)));
                 } else {
                     answer.text.push_str(". The peer is connected at another address; name it by its ID alone");
                 }
@@ -359,7 +359,7 @@ async fn search_and_dial(search: &PeerSearch) -> CommandReply {
             search.node.dial(search.peer, Vec::new()).await
         }
         Ok(answer) | Err(SearchError::AttemptFailed(answer)) => answer,
-        Err(SearchError::NothingToDial(failure)) => dial_failure_answer(&failure),
+        Err(SearchError::NothingToDial(failure)) => dial_failure_reply(&failure),
     };
     let note = search_report.describe(answer.failure.as_ref());
     answer.text.push_str(note);
@@ -367,7 +367,7 @@ async fn search_and_dial(search: &PeerSearch) -> CommandReply {
 }
 
 /// Returns the result of a direct query that could not connect. `status` describes the node's own connection.
-fn unreachable_answer(peer: Option<PeerId>, failure: Failure, status: Option<ConnectionStatus>) -> CommandReply {
+fn unreachable_reply(peer: Option<PeerId>, failure: Failure, status: Option<ConnectionStatus>) -> CommandReply {
     let text = if let (Some(peer), Some(ConnectionStatus::Silent)) = (peer, status) {
         Message::from(peer) + format!(" is connected, but is not responding, and a new connection failed: {failure}")
     } else {

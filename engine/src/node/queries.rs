@@ -16,7 +16,7 @@ mod tests;
 mod upkeep_runner;
 mod version_checks;
 
-pub(super) use commands::{key_too_long_answer, write_error_answer};
+pub(super) use commands::{key_too_long_reply, write_error_reply};
 pub(super) use copies::CopyTarget;
 pub(super) use region::RecordScope;
 pub(super) use steps::pause;

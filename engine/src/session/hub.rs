@@ -216,8 +216,8 @@ impl Hub {
         output: impl io::Write + Send + 'static,
         on_error: impl Fn(WriteError) + Send + 'static,
     ) -> io::Result<()> {
-        let (mut subscribers, beginning) = self.lock_with_beginning(None);
-        let writer = RecordingWriter::new(RecordingOutput::Stream(Box::new(output)), beginning, on_error)?;
+        let (mut subscribers, preamble) = self.lock_with_beginning(None);
+        let writer = RecordingWriter::new(RecordingOutput::Stream(Box::new(output)), preamble, on_error)?;
         subscribers.json_output = Some(writer);
         Ok(())
     }
@@ -249,8 +249,8 @@ impl Hub {
             *derived = Derived::Acknowledges;
         }
 
-        let beginning = self.build_beginning(history, &subscribers);
-        let writer = RecordingWriter::new(RecordingOutput::Stream(Box::new(output)), beginning, |_| ())?;
+        let preamble = self.build_preamble(history, &subscribers);
+        let writer = RecordingWriter::new(RecordingOutput::Stream(Box::new(output)), preamble, |_| ())?;
         let viewer = ViewerHandle(subscribers.last_viewer.0 + 1);
         subscribers.last_viewer = viewer;
         subscribers.viewers.insert(viewer, writer);
@@ -489,11 +489,11 @@ impl Hub {
         self.0.subscribers.lock()
     }
 
-    /// Builds the beginning of a recording from `entries` and the demo nodes that were running before them.
+    /// Builds the preamble of a recording from `entries` and the demo nodes that were running before them.
     ///
     /// If a node starts or stops within `entries`, its first such event decides. Any other node counts if it is running
     /// now and its start has been reported.
-    fn build_beginning(&self, mut entries: Vec<RecordingEntry>, subscribers: &Subscribers) -> Preamble {
+    fn build_preamble(&self, mut entries: Vec<RecordingEntry>, subscribers: &Subscribers) -> Preamble {
         let mut was_running = HashMap::new();
         let mut has_network_start = false;
         for entry in &entries {

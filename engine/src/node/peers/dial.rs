@@ -42,7 +42,7 @@ impl Peers {
             DialTarget::Peer(peer) => (*peer == ctx.local_peer_id).then_some(Failure::Ourselves),
         };
         if let Some(failure) = refusal {
-            ctx.finish_command(command_id, dial_failure_answer(&failure));
+            ctx.finish_command(command_id, dial_failure_reply(&failure));
             return None;
         }
 
@@ -101,7 +101,7 @@ impl Peers {
             }
             (Err(error), _) => {
                 let failure = classify_dial_error(ctx, &error);
-                waiter.finish(ctx, dial_failure_answer(&failure));
+                waiter.finish(ctx, dial_failure_reply(&failure));
             }
         }
     }
@@ -133,7 +133,7 @@ impl Peers {
         }
 
         for waiter in self.pending_dials.resolve(id, peer) {
-            let mut answer = dial_failure_answer(&failure);
+            let mut answer = dial_failure_reply(&failure);
             if failure == Failure::NotLibp2p
                 && let Some(reason) = transport::describe_refused_upgrade(error)
             {
@@ -190,7 +190,7 @@ pub(super) fn self_dial_failure(ctx: &Context, address: &Multiaddr) -> Option<Fa
     (peer_id_from_address(address) == Some(ctx.local_peer_id)).then_some(Failure::Twin)
 }
 
-pub(in crate::node) fn dial_failure_answer(failure: &Failure) -> CommandReply {
+pub(in crate::node) fn dial_failure_reply(failure: &Failure) -> CommandReply {
     CommandReply { failure: Some(failure.clone()), ..CommandReply::failed(format!("could not connect: {failure}")) }
 }
 

@@ -110,7 +110,7 @@ impl Probes {
             }
             Event::CrawlFinished(summary) => {
                 let command_id = crawl.command_id;
-                let answer = crawl_answer(summary);
+                let answer = crawl_reply(summary);
                 self.crawl = None;
                 ctx.emit(event);
                 ctx.finish_command(command_id, answer);
@@ -168,7 +168,7 @@ fn source_scope(peers: &Peers, peer: &PeerId) -> Option<AddressScope> {
 }
 
 /// Converts the summary of a crawl into the result of the `crawl` command.
-fn crawl_answer(summary: &CrawlSummary) -> CommandReply {
+fn crawl_reply(summary: &CrawlSummary) -> CommandReply {
     let code = match summary {
         CrawlSummary { end: CrawlEnd::OpenFiles, .. } => OutcomeCode::OpenFiles,
         CrawlSummary { answered: 0, .. } => OutcomeCode::NoResponse,

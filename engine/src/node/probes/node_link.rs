@@ -5,7 +5,7 @@ use tokio::sync::{mpsc, oneshot};
 use crate::{
     dht::{Failure, Multiaddr, PeerId},
     event::CommandReply,
-    node::peers::{SourcedAddress, dial_failure_answer},
+    node::peers::{SourcedAddress, dial_failure_reply},
 };
 
 /// A message from a task to the node.
@@ -53,7 +53,7 @@ impl NodeLink {
     pub(super) async fn dial(&self, peer: PeerId, addresses: Vec<Multiaddr>) -> CommandReply {
         let (reply_tx, reply_rx) = oneshot::channel();
         let _ = self.0.send(SearchRequest::Dial { peer, addresses, reply_tx });
-        reply_rx.await.unwrap_or_else(|_| dial_failure_answer(&Failure::GivenUp))
+        reply_rx.await.unwrap_or_else(|_| dial_failure_reply(&Failure::GivenUp))
     }
 
     pub(super) fn look_up(&self, peer: PeerId) -> mpsc::UnboundedReceiver<LookupUpdate> {

@@ -27,7 +27,7 @@ use crate::{
     format::Message,
     node::{
         message_size::{MAX_KEPT_CLOSER_PEERS, MAX_KEPT_PROVIDERS},
-        peers::{SourcedAddress, dial_failure_answer},
+        peers::{SourcedAddress, dial_failure_reply},
         round_trips::Wait,
         timing::{lenient_sleep, lenient_timeout},
         wire,
@@ -105,7 +105,7 @@ impl Requester {
                 if let Some(event) = failure_report(&query, peer, started_at.elapsed(), failure.clone()) {
                     self.emit(event);
                 }
-                return connect_failure_answer(peer, &failure, relay_failure, has_relay, search_report);
+                return connect_failure_reply(peer, &failure, relay_failure, has_relay, search_report);
             }
         };
 
@@ -228,8 +228,7 @@ impl Requester {
             failure,
         });
 
-        let answer =
-            report_answer(&*report, has_responded, report.failure.clone(), ReplyDetail::Responded(client.peer));
+        let answer = report_reply(&*report, has_responded, report.failure.clone(), ReplyDetail::Responded(client.peer));
         self.emit(Event::Pinged(report));
         answer
     }
@@ -250,7 +249,7 @@ impl Requester {
         report.elapsed = started_at.elapsed();
 
         let answer =
-            report_answer(&*report, report.has_response(), report.failure.clone(), ReplyDetail::Responded(report.peer));
+            report_reply(&*report, report.has_response(), report.failure.clone(), ReplyDetail::Responded(report.peer));
         self.emit(Event::KeyReport(report));
         answer
     }
@@ -295,8 +294,7 @@ impl Requester {
             failure,
         };
 
-        let answer =
-            report_answer(&table, table.failure.is_none(), table.failure.clone(), ReplyDetail::TableRead(peer));
+        let answer = report_reply(&table, table.failure.is_none(), table.failure.clone(), ReplyDetail::TableRead(peer));
         self.emit(Event::RemoteTable(Arc::new(table)));
         answer
     }
@@ -357,7 +355,7 @@ impl Requester {
 }
 
 /// Returns the result of a direct query that could not connect.
-fn connect_failure_answer(
+fn connect_failure_reply(
     peer: Option<PeerId>,
     failure: &Failure,
     relay_failure: Option<Failure>,
@@ -371,8 +369,8 @@ fn connect_failure_answer(
         ),
         (Some(peer), Failure::NoAddress, Some(_)) => failed(Message::from(peer) + " has no known address"),
         // A peer that had to be looked up has the opening clause of `dial`, which scripts match.
-        (.., Some(LookupEnd::Finished)) if !search_report.had_address && !has_relay => dial_failure_answer(failure),
-        _ => super::unreachable_answer(peer, failure.clone(), None),
+        (.., Some(LookupEnd::Finished)) if !search_report.had_address && !has_relay => dial_failure_reply(failure),
+        _ => super::unreachable_reply(peer, failure.clone(), None),
     };
     if let Some(relay_failure) = relay_failure.filter(|other| other != failure) {
         let _ = write!(answer.text, ". Through its relay: {relay_failure}");
@@ -393,7 +391,7 @@ fn outcome_phase(result: &Result<wire::Response, Failure>) -> Phase {
 }
 
 /// Converts the report of a direct query into the result of its command.
-fn report_answer(
+fn report_reply(
     report: impl Into<Message>,
     has_responded: bool,
     failure: Option<Failure>,

@@ -117,7 +117,7 @@ impl Queries {
         );
         // With a quorum smaller than `All`, kad would finish after the first acknowledgments and ignore the rest.
         let started = self.start_command_query(ctx, command_id, |kad| {
-            kad.put_record(record, Quorum::All).map_err(|_| store_error_answer(kad, "put", key, &limit))
+            kad.put_record(record, Quorum::All).map_err(|_| store_error_reply(kad, "put", key, &limit))
         });
         let Some(id) = started else { return };
 
@@ -140,7 +140,7 @@ impl Queries {
             "(limit: provider records for {max_records} keys, including its own); restart with a larger --max-records"
         );
         let started = self.start_command_query(ctx, command_id, |kad| {
-            kad.start_providing(record_key(key)).map_err(|_| store_error_answer(kad, "provide", key, &limit))
+            kad.start_providing(record_key(key)).map_err(|_| store_error_reply(kad, "provide", key, &limit))
         });
         let Some(id) = started else { return };
 
@@ -174,7 +174,7 @@ fn check_put(ctx: &Context, key: &Key, value: &[u8]) -> Option<CommandReply> {
     let ttl = ctx.config.record_ttl.as_secs();
     let message_len = message_size::put_value_size(key, value, ttl);
     if message_size::put_value_size(key, &[], ttl) > MAX_MESSAGE_SIZE {
-        return Some(key_too_long_answer(key, " and counts twice in a `put`"));
+        return Some(key_too_long_reply(key, " and counts twice in a `put`"));
     }
     if message_len > MAX_MESSAGE_SIZE {
         let text = format!(
@@ -190,7 +190,7 @@ fn check_put(ctx: &Context, key: &Key, value: &[u8]) -> Option<CommandReply> {
 }
 
 /// Builds the error for a key that is too long to fit into a message. `remark` follows its size.
-pub(in crate::node) fn key_too_long_answer(key: &Key, remark: &str) -> CommandReply {
+pub(in crate::node) fn key_too_long_reply(key: &Key, remark: &str) -> CommandReply {
     let text = format!(
         "nothing sent: the key is too long. It is {} bytes{remark}, and peers accept messages of at most \
          {MAX_MESSAGE_SIZE} bytes; use a shorter key, or hash it with hash:TEXT",
@@ -200,13 +200,13 @@ pub(in crate::node) fn key_too_long_answer(key: &Key, remark: &str) -> CommandRe
 }
 
 /// Builds the error for a record that the local store has rejected. `limit` describes the store's capacity.
-fn store_error_answer(kad: &mut kad::Behaviour<Store>, command: &str, key: &Key, limit: &str) -> Box<CommandReply> {
+fn store_error_reply(kad: &mut kad::Behaviour<Store>, command: &str, key: &Key, limit: &str) -> Box<CommandReply> {
     let full = format!("{command} {}: nothing sent, because this node's store is full {limit}", display_key(key));
-    Box::new(write_error_answer(kad, command).unwrap_or_else(|| CommandReply::new(OutcomeCode::Refused, full)))
+    Box::new(write_error_reply(kad, command).unwrap_or_else(|| CommandReply::new(OutcomeCode::Refused, full)))
 }
 
 /// Builds the error for a command if its change could not be written to the data directory.
-pub(in crate::node) fn write_error_answer(kad: &mut kad::Behaviour<Store>, command: &str) -> Option<CommandReply> {
+pub(in crate::node) fn write_error_reply(kad: &mut kad::Behaviour<Store>, command: &str) -> Option<CommandReply> {
     let error = kad.store_mut().take_write_error()?;
     Some(CommandReply::failed(format!("{command}: {error}")))
 }

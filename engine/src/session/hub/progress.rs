@@ -36,13 +36,13 @@ impl CommandOutcome {
     /// Returns the outcome of a recent command of the node, or `None` if it has not ended.
     pub fn find(state: &State, command_id: CommandId) -> Option<Self> {
         if let Some(answer) = state.notices.answer_to(command_id) {
-            return Some(Self::from_answer(command_id, answer));
+            return Some(Self::from_reply(command_id, answer));
         }
         let query = state.queries.for_command(command_id).filter(|query| query.finished.is_some())?;
         Self::from_query(command_id, query, state)
     }
 
-    fn from_answer(command_id: CommandId, answer: &CommandReply) -> Self {
+    fn from_reply(command_id: CommandId, answer: &CommandReply) -> Self {
         let notice = NoticeKind::CommandResult(answer.clone());
         Self::new(command_id, answer.code, notice)
     }
@@ -169,13 +169,13 @@ impl CommandTracker {
     pub(super) fn take_results(&mut self) -> Vec<CommandResult> {
         while let Some((command_id, line)) = self.queue.take_refused() {
             let answer = CommandReply::busy(busy_message(&line));
-            self.end_command(CommandOutcome::from_answer(command_id, &answer));
+            self.end_command(CommandOutcome::from_reply(command_id, &answer));
         }
         mem::take(&mut self.unwritten)
     }
 
     fn on_command_finished(&mut self, command_id: CommandId, answer: &CommandReply, state: &State) {
-        let mut outcome = CommandOutcome::from_answer(command_id, answer);
+        let mut outcome = CommandOutcome::from_reply(command_id, answer);
         match &answer.detail {
             Some(ReplyDetail::TableRead(peer)) => outcome.peers = remote_table_entries(peer, state),
             // If the next node is paused, its snapshot says so.
@@ -193,7 +193,7 @@ impl CommandTracker {
         if !is_running && let Some(command_id) = self.ending_with_result.remove(&id) {
             let outcome = query.and_then(|query| CommandOutcome::from_query(command_id, query, state));
             self.end_command(outcome.unwrap_or_else(|| {
-                CommandOutcome::from_answer(command_id, &CommandReply::new(OutcomeCode::Unseen, DROPPED_RESULT))
+                CommandOutcome::from_reply(command_id, &CommandReply::new(OutcomeCode::Unseen, DROPPED_RESULT))
             }));
         }
         query.map_or(Derived::Nothing, |query| Derived::Query(Box::new(summarize(query))))
@@ -206,7 +206,7 @@ impl CommandTracker {
         let outcome = query
             .and_then(|query| CommandOutcome::from_query(*command_id, query, state))
             .or_else(|| step.map(|step| CommandOutcome::from_step(*command_id, step, step_recipients)))
-            .unwrap_or_else(|| CommandOutcome::from_answer(*command_id, answer));
+            .unwrap_or_else(|| CommandOutcome::from_reply(*command_id, answer));
         self.emit_outcome(CommandOutcome { code: answer.code, headline: answer.text.clone(), ..outcome });
     }
 

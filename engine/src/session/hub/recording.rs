@@ -42,10 +42,10 @@ pub(super) struct Recording {
 impl Hub {
     /// Returns the retained events of the last `period` as JSON Lines, in the format of a recording.
     pub(in crate::session) fn recent_events_as_json(&self, period: Duration) -> String {
-        let (subscribers, beginning) = self.lock_with_beginning(Some(self.now().before(period)));
+        let (subscribers, preamble) = self.lock_with_beginning(Some(self.now().before(period)));
         // Encoding is slow, and must not block new events.
         drop(subscribers);
-        beginning.into_text()
+        preamble.into_text()
     }
 
     /// Starts to append events to a file.
@@ -76,8 +76,8 @@ impl Hub {
         };
 
         let since = period.map(|period| self.now().before(period));
-        let (mut subscribers, beginning) = self.lock_with_beginning(since);
-        let writer = RecordingWriter::new(RecordingOutput::File(file), beginning, on_error).map_err(describe_error)?;
+        let (mut subscribers, preamble) = self.lock_with_beginning(since);
+        let writer = RecordingWriter::new(RecordingOutput::File(file), preamble, on_error).map_err(describe_error)?;
         subscribers.recording = Some(Recording { path: path.to_owned(), max_bytes, writer });
         Ok(())
     }
@@ -121,12 +121,12 @@ impl Hub {
             return;
         }
 
-        let (subscribers, beginning) = self.lock_with_beginning(since);
-        if !beginning.entries.is_empty()
+        let (subscribers, preamble) = self.lock_with_beginning(since);
+        if !preamble.entries.is_empty()
             && let Some(recording) = &subscribers.recording
         {
             // If the writer is too busy to accept the snapshot, it requests another one.
-            recording.writer.write(RecordingEntry::Snapshot(beginning));
+            recording.writer.write(RecordingEntry::Snapshot(preamble));
         }
     }
 
@@ -146,8 +146,8 @@ impl Hub {
             // The session has not started yet.
             (None, None) => Vec::new(),
         };
-        let beginning = self.build_beginning(entries, &subscribers);
-        (subscribers, beginning)
+        let preamble = self.build_preamble(entries, &subscribers);
+        (subscribers, preamble)
     }
 
     /// Returns the events that rebuild `state`, and a demo network's roles, faults and connected guests.
