@@ -216,7 +216,7 @@ impl Hub {
         output: impl io::Write + Send + 'static,
         on_error: impl Fn(WriteError) + Send + 'static,
     ) -> io::Result<()> {
-        let (mut subscribers, preamble) = self.lock_with_beginning(None);
+        let (mut subscribers, preamble) = self.lock_with_preamble(None);
         let writer = RecordingWriter::new(RecordingOutput::Stream(Box::new(output)), preamble, on_error)?;
         subscribers.json_output = Some(writer);
         Ok(())

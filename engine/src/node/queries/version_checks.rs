@@ -3,7 +3,7 @@
 //! A query that has found different values asks their holders for versions, and a `put` waits until its own version has
 //! arrived. A query whose values agree sends no further request.
 
-use std::collections::HashMap;
+use std::collections::{BTreeMap, HashMap};
 
 use libp2p::{
     kad::{self, PeerRecord, Record, store::RecordStore as _},
@@ -140,8 +140,7 @@ impl Queries {
     /// Emits the results that need not wait any longer, until one of them is a query, whose end the caller must handle.
     pub(in crate::node) fn next_checked_query(&mut self, ctx: &mut Context) -> Option<FinishedQuery> {
         loop {
-            let index = (0..self.version_checks.held.len()).find(|index| self.is_checked(ctx, *index))?;
-            match self.version_checks.held.remove(index) {
+            match self.take_ready_result(ctx)? {
                 (HeldResult::Query(finished), check) => {
                     if let Some(check) = check {
                         self.report_copies(ctx, finished.end.id, check);
@@ -159,13 +158,27 @@ impl Queries {
         }
     }
 
-    fn is_checked(&mut self, ctx: &mut Context, index: usize) -> bool {
-        let (id, runner) = match (&self.version_checks.held[index], &mut self.upkeep) {
-            ((_, Some(check)), _) => return check.open_requests.is_empty(),
-            ((HeldResult::Query(finished), _), Some(runner)) => (finished.end.id, runner),
-            _ => return index == 0,
-        };
-        let Some(mut doubts) = runner.settle(ctx, id) else { return false };
+    /// Removes the first result that need not wait any longer. On the way, it lets each `put` settle its version.
+    fn take_ready_result(&mut self, ctx: &mut Context) -> Option<(HeldResult, Option<Check>)> {
+        for index in 0..self.version_checks.held.len() {
+            match (&self.version_checks.held[index], &mut self.upkeep) {
+                ((_, Some(check)), _) if !check.open_requests.is_empty() => continue,
+                ((HeldResult::Query(finished), None), Some(runner)) => {
+                    let id = finished.end.id;
+                    let Some(doubts) = runner.settle(ctx, id) else { continue };
+                    self.report_doubts(ctx, id, doubts);
+                }
+                // Anything else waits only for the results before it.
+                ((_, None), _) if index > 0 => continue,
+                _ => {}
+            }
+            return Some(self.version_checks.held.remove(index));
+        }
+        None
+    }
+
+    /// Handles the recipients of a `put` that have not confirmed its version, so that its result does not count on them.
+    fn report_doubts(&mut self, ctx: &mut Context, id: kad::QueryId, mut doubts: BTreeMap<PeerId, Doubt>) {
         if let Some(FollowUp::Store(stored)) = self.follow_ups.get_mut(&id) {
             stored.unconfirmed.extend(doubts.keys());
         }
@@ -173,7 +186,6 @@ impl Queries {
             doubts.retain(|_, doubt| *doubt == Doubt::Unchecked);
             report_unchecked(ctx, query, doubts.into_keys().collect());
         }
-        true
     }
 
     fn report_copies(&mut self, ctx: &mut Context, id: kad::QueryId, mut check: Check) {

@@ -42,7 +42,7 @@ pub(super) struct Recording {
 impl Hub {
     /// Returns the retained events of the last `period` as JSON Lines, in the format of a recording.
     pub(in crate::session) fn recent_events_as_json(&self, period: Duration) -> String {
-        let (subscribers, preamble) = self.lock_with_beginning(Some(self.now().before(period)));
+        let (subscribers, preamble) = self.lock_with_preamble(Some(self.now().before(period)));
         // Encoding is slow, and must not block new events.
         drop(subscribers);
         preamble.into_text()
@@ -76,7 +76,7 @@ impl Hub {
         };
 
         let since = period.map(|period| self.now().before(period));
-        let (mut subscribers, preamble) = self.lock_with_beginning(since);
+        let (mut subscribers, preamble) = self.lock_with_preamble(since);
         let writer = RecordingWriter::new(RecordingOutput::File(file), preamble, on_error).map_err(describe_error)?;
         subscribers.recording = Some(Recording { path: path.to_owned(), max_bytes, writer });
         Ok(())
@@ -121,7 +121,7 @@ impl Hub {
             return;
         }
 
-        let (subscribers, preamble) = self.lock_with_beginning(since);
+        let (subscribers, preamble) = self.lock_with_preamble(since);
         if !preamble.entries.is_empty()
             && let Some(recording) = &subscribers.recording
         {
@@ -133,7 +133,7 @@ impl Hub {
     /// Locks the subscribers, and collects the retained events after `since` or else a snapshot of the current state.
     ///
     /// No event is emitted while the returned guard is held.
-    pub(super) fn lock_with_beginning(&self, since: Option<Timestamp>) -> (MutexGuard<'_, Subscribers>, Preamble) {
+    pub(super) fn lock_with_preamble(&self, since: Option<Timestamp>) -> (MutexGuard<'_, Subscribers>, Preamble) {
         // As in `deliver`, the state must be locked before the subscribers.
         let node = self.observed_node();
         let observed = node.as_ref().map(|node| (node.peer, node.state.borrow()));
