@@ -16,7 +16,7 @@ use std::{
     pin::pin,
 };
 
-use tokio::{select, sync::watch, time::timeout};
+use tokio::{select, sync::watch, task::JoinHandle, time::timeout};
 
 use crate::{
     history::History,
@@ -36,7 +36,7 @@ use kadscope_engine::{
     dht::{Position, Timestamp},
     event::Warning,
     replay::{PlaybackState, ReplaySession},
-    session::{self, CommandTarget, ObservedState, RecordingOptions, Session, Signal},
+    session::{self, CommandTarget, Hub, ObservedState, RecordingOptions, Session, Signal, StateReceiver},
     state::{DemoNetwork, State, notices::NoticeKind},
 };
 pub use source::EventSource;
@@ -140,26 +140,63 @@ pub async fn start(mut config: Config) -> Result<Ending, Error> {
     // This keeps a real node running, so that it can finish the writes that were followed by `quit`.
     let node_inbox = matches!(commands.target(), CommandTarget::Node(_)).then(|| commands.target().clone());
     let feed = Feed { observed, demo, backend: Backend::Live(commands), playback: None, saves_records, warning };
-    let is_real_node = node_inbox.is_some();
     let mut open = OpenCommands::default();
-    let mut loop_result = run_in_terminal(&mut config.settings, script, feed, &mut open, shutdown).await;
-    if let Some(inbox) = node_inbox {
-        if matches!(loop_result, Ok(ExitReason::Done))
-            && let Err(error) = open.finish_writes(&inbox, &hub, &state).await
-        {
-            loop_result = Err(error.into());
+    let loop_result = run_in_terminal(&mut config.settings, script, feed, &mut open, shutdown).await;
+
+    let session = ClosingSession { task, hub, state, node_inbox, saves_records };
+    let (exit_reason, record) = session.shut_down(loop_result, open).await?;
+    if matches!(exit_reason, ExitReason::Done)
+        && let Some(command_line) = config.rerun_command
+    {
+        stderr::print_message(&format!("to start the same network again: {command_line}"));
+    }
+    Ok(Ending { reason: exit_reason, settings: config.settings, record })
+}
+
+/// What remains of a session once its screen has closed.
+struct ClosingSession {
+    task: JoinHandle<Result<(), session::Error>>,
+    hub: Hub,
+    state: StateReceiver,
+    /// The inbox of a real node, which runs until this is dropped.
+    node_inbox: Option<CommandTarget>,
+    saves_records: bool,
+}
+
+impl ClosingSession {
+    /// Lets open writes finish, stops the node, and reports what was lost. Returns why the explorer has ended, and the
+    /// recording that the next one can continue.
+    async fn shut_down(
+        self,
+        mut loop_result: Result<ExitReason, Error>,
+        mut open: OpenCommands,
+    ) -> Result<(ExitReason, Option<RecordingOptions>), Error> {
+        let Self { task, hub, state, node_inbox, saves_records } = self;
+        let is_real_node = node_inbox.is_some();
+        if let Some(inbox) = node_inbox {
+            if matches!(loop_result, Ok(ExitReason::Done))
+                && let Err(error) = open.finish_writes(&inbox, &hub, &state).await
+            {
+                loop_result = Err(error.into());
+            }
+            hub.flush_commands();
+            drop(inbox);
         }
-        hub.flush_commands();
-        drop(inbox);
+
+        // Only a recording into a regular file can be continued, because the reader of a pipe exits when it is closed.
+        let record = hub.recording_options().filter(|options| options.path.is_file());
+        let session_result = lifecycle::finish_session(task, &hub).await;
+        if is_real_node {
+            open.report_lost_writes(&hub, &state, saves_records && session_result.is_ok());
+        }
+        print_exit_warnings(&state.borrow());
+        Ok((combine_results(loop_result, session_result)?, record))
     }
-    // The reader of a pipe leaves when the pipe is closed.
-    let record = hub.recording_options().filter(|options| options.path.is_file());
-    let session_result = lifecycle::finish_session(task, &hub).await;
-    if is_real_node {
-        open.report_lost_writes(&hub, &state, saves_records && session_result.is_ok());
-    }
-    // The screen has shown all other warnings.
-    for notice in state.borrow().notices.newest_first() {
+}
+
+/// Prints the warnings that a node gives while it stops. The screen has shown all others.
+fn print_exit_warnings(state: &State) {
+    for notice in state.notices.newest_first() {
         if let NoticeKind::Warning(
             warning @ (Warning::NotHandedOver { .. }
             | Warning::NotCheckedAgain { .. }
@@ -169,14 +206,6 @@ pub async fn start(mut config: Config) -> Result<Ending, Error> {
             stderr::print_message(&warning.to_string());
         }
     }
-
-    let exit_reason = combine_results(loop_result, session_result)?;
-    if matches!(exit_reason, ExitReason::Done)
-        && let Some(command_line) = config.rerun_command
-    {
-        stderr::print_message(&format!("to start the same network again: {command_line}"));
-    }
-    Ok(Ending { reason: exit_reason, settings: config.settings, record })
 }
 
 /// Plays a recording, or attaches to a node in another process, until the user quits or a signal arrives.
