@@ -81,8 +81,8 @@ pub(crate) fn write(page: &mut PageWriter, scene: &Scene, key: &Key, kind: Recor
     }
     page.blank_line();
 
-    let lost = lost_copies(scene, rounds);
-    let columns = peer_columns(scene, rounds, best_value, &lost, page.width);
+    let former_holders = lost_copies(scene, rounds);
+    let columns = peer_columns(scene, rounds, best_value, &former_holders, page.width);
     let table_width = to_u16(page.width).saturating_sub(1);
     let indented = |line: Line<'static>| std::iter::once(Span::raw(" ")).chain(line.spans).collect::<Line>();
     page.line(indented(columns.titles(table_width, scene.theme.quiet)));
@@ -153,7 +153,7 @@ fn peer_columns<'a>(
     scene: &'a Scene<'a>,
     rounds: &'a CopyRounds,
     best_value: Option<&'a [u8]>,
-    lost: &'a [PeerId],
+    former_holders: &'a [PeerId],
     width: usize,
 ) -> Columns<'a, (&'a PeerCopy, usize)> {
     let theme = scene.theme;
@@ -175,14 +175,14 @@ fn peer_columns<'a>(
         .with(
             Column::text("result").title(result_title).width(if rounds.kind == RecordKind::Provider { 15 } else { 13 }),
             move |(copy, _), _| match mark(copy) {
-                CopyStatus::Has if lost.contains(&copy.peer) => Line::raw("  had it"),
+                CopyStatus::Has if former_holders.contains(&copy.peer) => Line::raw("  had it"),
                 status => Line::styled(status.label(rounds.kind), mark_span(scene, status).style),
             },
         )
         .with(Column::text("expiry").title(expiry_title).width(8), move |(copy, _), _| {
             match (&copy.value, copy.expires_in) {
                 (None, _) => Line::default(),
-                _ if lost.contains(&copy.peer) => Line::default(),
+                _ if former_holders.contains(&copy.peer) => Line::default(),
                 (Some(_), None) => Line::raw("unknown"),
                 (Some(_), Some(remaining)) => Line::raw(records::format_remaining(remaining)),
             }

@@ -107,28 +107,36 @@ fn choose(rows: &[PeerRow], room: usize) -> Vec<bool> {
     is_folded
 }
 
+/// Returns the lines on one side of the divider. Each row comes with whether it is to be folded.
 fn fold_side(rows: Vec<(PeerRow<'_>, bool)>) -> Vec<Entry<'_>> {
-    let folded: Vec<&PeerRow> = rows.iter().filter(|(_, is_folded)| *is_folded).map(|(row, _)| row).collect();
-    let mut fold = match folded[..] {
-        [] => None,
-        // Folding a single peer would save no line, so show its row unless it must be concealed.
-        [only] if only.importance != Importance::Concealed => None,
-        [first, ..] => {
-            let is_uniform = folded.iter().all(|row| row.status == first.status);
-            let nearest = folded.iter().map(|row| row.distance).min();
-            let mut below = rows.iter().skip_while(|(_, is_folded)| !is_folded).filter(|(_, is_folded)| !is_folded);
-            Some(Fold {
-                has_closer: below.any(|(row, _)| nearest < Some(row.distance)),
-                count: folded.len(),
-                distance: first.distance,
-                status: is_uniform.then(|| first.status.clone()),
-            })
-        }
+    let Some((line, fold)) = summarize_folded(&rows) else {
+        return rows.into_iter().map(|(row, _)| Entry::Peer(row)).collect();
     };
-    let has_fold = fold.is_some();
-    let to_entry =
-        |(row, is_folded)| if has_fold && is_folded { fold.take().map(Entry::Folded) } else { Some(Entry::Peer(row)) };
-    rows.into_iter().filter_map(to_entry).collect()
+    let shown = rows.into_iter().filter(|(_, is_folded)| !is_folded);
+    let mut entries: Vec<Entry> = shown.map(|(row, _)| Entry::Peer(row)).collect();
+    entries.insert(line, Entry::Folded(fold));
+    entries
+}
+
+/// Returns the index of the first folded row, and the fold that takes its place, if one is needed.
+fn summarize_folded(rows: &[(PeerRow, bool)]) -> Option<(usize, Fold)> {
+    let line = rows.iter().position(|(_, is_folded)| *is_folded)?;
+    let (first, _) = &rows[line];
+    let (folded, below): (Vec<_>, Vec<_>) = rows[line..].iter().partition(|(_, is_folded)| *is_folded);
+    // Folding a single peer would save no line, so show its row unless it must be concealed.
+    if folded.len() == 1 && first.importance != Importance::Concealed {
+        return None;
+    }
+
+    let is_uniform = folded.iter().all(|(row, _)| row.status == first.status);
+    let nearest = folded.iter().map(|(row, _)| row.distance).min()?;
+    let fold = Fold {
+        has_closer: below.iter().any(|(row, _)| nearest < row.distance),
+        count: folded.len(),
+        distance: first.distance,
+        status: is_uniform.then(|| first.status.clone()),
+    };
+    Some((line, fold))
 }
 
 #[cfg(test)]

@@ -21,6 +21,8 @@ const MAX_SPACED_SLOTS: usize = 8;
 /// The combined width of the two extra columns in the zoomed pane: libp2p-kad's index of each bucket, and the bucket's
 /// share of the keyspace.
 const EXTRA_COLUMNS_WIDTH: usize = 13;
+/// One column each is taken by the selection pointer, and by the blanks before the slots and before the count.
+const GAPS_WIDTH: usize = 3;
 
 #[derive(Clone, Copy)]
 pub(super) struct Table<'a> {
@@ -53,6 +55,31 @@ impl<'a> Table<'a> {
         let largest = self.buckets.iter().map(|bucket| bucket.entries.len()).max().unwrap_or(0);
         if largest > k && !self.is_own { largest + 1 } else { k }
     }
+
+    fn number_width(self, scene: &Scene) -> usize {
+        let [first, last] = [0, self.depth(scene) - 1].map(|cpl| text::width(&bucket_label(scene, cpl)));
+        // With short IDs, the label ends in a range of distances. An extra space separates those digits from the bits
+        // of the prefix.
+        first.max(last) + usize::from(scene.state.short_ids().is_some())
+    }
+
+    fn count_width(self, scene: &Scene) -> usize {
+        let k = scene.state.session.k;
+        format!("{}/{k}+", self.capacity(k)).len()
+    }
+
+    /// Returns how much of `room` the peers get before the prefixes get any.
+    fn least_peers_width(self, scene: &Scene, room: usize) -> usize {
+        let slots = slots_width(self.capacity(scene.state.session.k));
+        if self.is_lone(scene) {
+            0
+        } else if scene.state.short_ids().is_some() {
+            // The range of distances already says what a bucket covers, so the peers' names matter more.
+            peers_width(scene, self, room).max(slots)
+        } else {
+            slots
+        }
+    }
 }
 
 /// Returns the column titles and one row per bucket for a routing table read from a peer.
@@ -76,35 +103,38 @@ pub(super) struct TableLayout<'a> {
 
 impl<'a> TableLayout<'a> {
     pub(super) fn new(scene: &Scene, table: Table<'a>, width: u16) -> Self {
-        let depth = table.depth(scene);
-        let k = scene.state.session.k;
-        let widest = text::width(&bucket_label(scene, 0)).max(text::width(&bucket_label(scene, depth - 1)));
-        // With short IDs, the label ends in a range of distances. An extra space separates those digits from the bits
-        // of the prefix.
-        let number = widest + usize::from(scene.state.short_ids().is_some());
-        let count = format!("{}/{k}+", table.capacity(k)).len();
-        // One column each is taken by the selection pointer, and by the blanks before the slots and before the count.
-        let room = usize::from(width).saturating_sub(number + count + 3);
+        Self::with_prefixes(scene, table, width).unwrap_or_else(|| Self::without_prefixes(scene, table, width))
+    }
 
-        let slots = slots_width(table.capacity(k));
-        let prefix = (bits::width(depth) + 1).max("bucket, prefix".len().saturating_sub(number));
-        // With short IDs, the range of distances already says what a bucket covers, so the prefix column is dropped if
-        // the peers' names need the room.
-        let needed = if scene.state.short_ids().is_some() { peers_width(scene, table, room) } else { slots };
-        let needed = if table.is_lone(scene) { 0 } else { needed.max(slots) };
-        if prefix + needed <= room {
-            let has_extra_columns = table.is_own
-                && scene.ui.is_zoomed()
-                && !scene.hides.technical_data
-                && prefix + slots + EXTRA_COLUMNS_WIDTH <= room;
-            let slots = if has_extra_columns { slots } else { peers_width(scene, table, room - prefix) };
-            let spare = if has_extra_columns { 0 } else { (room - prefix - slots).min(2) };
-            Self { table, number, prefix: prefix + spare, slots, count, has_extra_columns }
-        } else {
-            let number = number.max("bucket".len());
-            let room = usize::from(width).saturating_sub(number + count + 3);
-            Self { table, number, prefix: 0, slots: peers_width(scene, table, room), count, has_extra_columns: false }
+    /// Returns `None` if the prefixes would leave too little room for the peers.
+    fn with_prefixes(scene: &Scene, table: Table<'a>, width: u16) -> Option<Self> {
+        let number = table.number_width(scene);
+        let count = table.count_width(scene);
+        let room = usize::from(width).saturating_sub(number + count + GAPS_WIDTH);
+        let prefix = (bits::width(table.depth(scene)) + 1).max("bucket, prefix".len().saturating_sub(number));
+        if prefix + table.least_peers_width(scene, room) > room {
+            return None;
         }
+
+        let slots = peers_width(scene, table, room - prefix);
+        let padding = (room - prefix - slots).min(2);
+        let plain = Self { table, number, prefix: prefix + padding, slots, count, has_extra_columns: false };
+        Some(plain.with_extra_columns(scene, prefix, room).unwrap_or(plain))
+    }
+
+    /// Returns the layout of the zoomed pane, unless its extra columns do not fit into `room` beside the slots.
+    fn with_extra_columns(&self, scene: &Scene, prefix: usize, room: usize) -> Option<Self> {
+        let slots = slots_width(self.table.capacity(scene.state.session.k));
+        let is_wanted = self.table.is_own && scene.ui.is_zoomed() && !scene.hides.technical_data;
+        let fits = prefix + slots + EXTRA_COLUMNS_WIDTH <= room;
+        (is_wanted && fits).then_some(Self { prefix, slots, has_extra_columns: true, ..*self })
+    }
+
+    fn without_prefixes(scene: &Scene, table: Table<'a>, width: u16) -> Self {
+        let number = table.number_width(scene).max("bucket".len());
+        let count = table.count_width(scene);
+        let room = usize::from(width).saturating_sub(number + count + GAPS_WIDTH);
+        Self { table, number, prefix: 0, slots: peers_width(scene, table, room), count, has_extra_columns: false }
     }
 
     /// Returns the width of everything between the selection pointer and the slots: the bucket's label and prefix.

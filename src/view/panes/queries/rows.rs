@@ -33,42 +33,21 @@ impl<'a> VisibleQueries<'a> {
     ) -> Self {
         let listed = scene.ui.query_rows(RowAnchor::Top, scene.state, scene.demo).below.map(|(_, query)| query);
         let (running, mut finished): (Vec<&Query>, Vec<&Query>) = listed.partition(|query| query.finished.is_none());
-        let window = |queries: &[&'a Query], height: usize, lead: Option<u16>| {
-            let index = queries.iter().position(|query| Some(query.id) == pinned);
-            let (before, rest) = queries.split_at(index.unwrap_or(0));
-            let mut after = rest.iter().copied();
-            let selected = if index.is_some() { after.next() } else { None };
-            list::window(before.iter().rev().copied(), selected, after, (height, lead), |query| height_of(query))
-        };
+        let chooser = Chooser { pinned, height_of: &height_of };
 
-        let is_pinned = |query: &&&Query| Some(query.id) == pinned;
-        let reserved = finished.iter().find(is_pinned).map_or(0, |query| height_of(query));
+        let reserved = chooser.pinned_index(&finished).map_or(0, |index| height_of(finished[index]));
         let clicked_line = frame::clicked_line(scene, Pane::Queries);
-        let upper = window(&running, height.saturating_sub(reserved), clicked_line);
+        let upper = chooser.window(&running, height.saturating_sub(reserved), clicked_line);
         let hidden_running = running.len() - upper.rows.len();
 
         let used: usize = upper.rows.iter().map(|query| height_of(query)).sum();
         let remaining = if hidden_running > 0 { reserved } else { height.saturating_sub(used) };
         let finished_count = finished.len();
         if !frame::has_focus(scene, Pane::Queries) {
-            // Background queries that found no problem are routine. List them only if lines are left over after all
-            // other finished queries.
-            let is_routine = |query: &Query| {
-                is_background(query)
-                    && Some(query.id) != pinned
-                    && query.verdict.as_ref().is_none_or(|verdict| verdict.is_ok())
-            };
-            let mut lines: usize =
-                finished.iter().filter(|query| !is_routine(query)).map(|query| height_of(query)).sum();
-            finished.retain(|query| {
-                if !is_routine(query) {
-                    return true;
-                }
-                lines += height_of(query);
-                lines <= remaining
-            });
+            finished = chooser.without_surplus_routine(finished, remaining);
         }
-        let lower = window(&finished, remaining, clicked_line.map(|line| line.saturating_sub(to_u16(used))));
+        let lower = chooser.window(&finished, remaining, clicked_line.map(|line| line.saturating_sub(to_u16(used))));
+
         let overflow = Overflow {
             above: upper.overflow.above || lower.overflow.above,
             below: upper.overflow.below || lower.overflow.below || finished.len() < finished_count,
@@ -89,6 +68,56 @@ impl<'a> VisibleQueries<'a> {
             (hidden, running) if running == hidden => format!("{hidden} more in flight"),
             (hidden, running) => format!("{running} more in flight, {} done", hidden - running),
         }
+    }
+}
+
+/// Fits queries into a number of lines.
+struct Chooser<'h> {
+    pinned: Option<QueryId>,
+    height_of: &'h dyn Fn(&Query) -> usize,
+}
+
+impl Chooser<'_> {
+    fn pinned_index(&self, queries: &[&Query]) -> Option<usize> {
+        queries.iter().position(|query| Some(query.id) == self.pinned)
+    }
+
+    /// Returns the queries around the pinned one, or else the first ones. A query that was clicked stays on its line.
+    fn window<'a>(
+        &self,
+        queries: &[&'a Query],
+        height: usize,
+        clicked_line: Option<u16>,
+    ) -> list::RowWindow<&'a Query> {
+        let (before, pinned, after) = match self.pinned_index(queries) {
+            Some(index) => (&queries[..index], Some(queries[index]), &queries[index + 1..]),
+            None => (&[][..], None, queries),
+        };
+        let above = before.iter().rev().copied();
+        list::window(above, pinned, after.iter().copied(), (height, clicked_line), |query| (self.height_of)(query))
+    }
+
+    /// Returns whether a query ran in the background, and found no problem.
+    fn is_routine(&self, query: &Query) -> bool {
+        let is_ok = query.verdict.as_ref().is_none_or(|verdict| verdict.is_ok());
+        is_background(query) && is_ok && Some(query.id) != self.pinned
+    }
+
+    /// Keeps only as many routine queries as fit into the lines that all other queries leave.
+    fn without_surplus_routine<'a>(&self, queries: Vec<&'a Query>, height: usize) -> Vec<&'a Query> {
+        let others = queries.iter().filter(|query| !self.is_routine(query));
+        let mut lines: usize = others.map(|query| (self.height_of)(query)).sum();
+        let mut kept = Vec::new();
+        for query in queries {
+            if self.is_routine(query) {
+                lines += (self.height_of)(query);
+                if lines > height {
+                    continue;
+                }
+            }
+            kept.push(query);
+        }
+        kept
     }
 }
 

@@ -147,9 +147,9 @@ async fn expiry_reaches_every_view() {
     alice.run_ok("get a").await;
     let mut world = world_of(&alice);
     world.now = world.now.after(2 * alice.state.session.record_ttl);
-    let pane = draw(&world).pane_text(Pane::Queries);
-    assert_shows(line_with(&pane, "@ you"), "had it");
-    assert_shows(&pane, "not checked since");
+    let queries = draw(&world).pane_text(Pane::Queries);
+    assert_shows(line_with(&queries, "@ you"), "had it");
+    assert_shows(&queries, "not checked since");
 }
 
 #[tokio::test]
