@@ -25,13 +25,25 @@ jobs:
       - uses: Swatinem/rust-cache@v2
       - run: .ci/lint
 
-  test:
-    strategy:
-      fail-fast: false
-      matrix:
-        os: [ubuntu-latest, macos-latest]
-    runs-on: ${{ matrix.os }}
+  # Only root can create the network namespaces in which mDNS is tested, and `.ci/test` installs its tools on Debian.
+  linux:
+    runs-on: ubuntu-latest
+    container:
+      image: rust:1-trixie
+      options: --privileged --init
     # This is three times what the script takes on two cores without a cache.
+    timeout-minutes: 120
+    env:
+      KADSCOPE_REQUIRE_LAN: "1"
+    steps:
+      - uses: actions/checkout@v7
+      # The checkout belongs to the runner's user, so git would refuse it as root.
+      - run: git config --global --add safe.directory '*'
+      - uses: Swatinem/rust-cache@v2
+      - run: .ci/test
+
+  macos:
+    runs-on: macos-latest
     timeout-minutes: 120
     steps:
       - uses: actions/checkout@v7

@@ -126,6 +126,14 @@ pub(crate) fn start_session(config: session::Config) -> Session {
     session
 }
 
+/// Reports that a test was skipped because its network cannot be built. These are the only tests of real mDNS, so one
+/// CI job sets `KADSCOPE_REQUIRE_LAN`, which makes this a failure.
+#[cfg(target_os = "linux")]
+pub(crate) fn report_lan_skipped(reason: &str) {
+    assert!(std::env::var_os("KADSCOPE_REQUIRE_LAN").is_none(), "{reason}");
+    report_skipped(reason);
+}
+
 /// Returns whether this is Linux, and reports the test as skipped if not. Unlike `cfg`, this compiles a test everywhere.
 pub(crate) fn is_linux(feature: &str) -> bool {
     let is_linux = cfg!(target_os = "linux");

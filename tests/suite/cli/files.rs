@@ -27,6 +27,7 @@ use crate::common::{
         kadscope_command, run_kadscope, wait_for_exit,
     },
     report_skipped,
+    tools::run_with_mount,
 };
 
 /// The user and group ID of `nobody`.
@@ -188,23 +189,14 @@ fn full_disk_leaves_old_contents_intact() {
     if !is_linux("mount namespaces") {
         return;
     }
-    let dir = tempfile::tempdir().expect("failed to create a temp dir");
     let script = r#"
-        mount -t tmpfs -o size=64k none "$1" || exit 77
-        cd "$1" && echo old >now.json && ln now.json linked && echo old >now.txt && head -c 57000 /dev/zero >rest
+        echo old >now.json && ln now.json linked && echo old >now.txt && head -c 57000 /dev/zero >rest
         "$0" run --demo 30 -c 'put a b' -c 'export now.json' -c 'screen now.txt'
         rm linked
         "$0" run --demo 30 -c 'put a b' -c 'export now.json'
         cat now.json now.txt; ls -A"#;
 
-    let output =
-        match clean_command("unshare").args(["-rm", "sh", "-c", script, KADSCOPE_BIN]).arg(dir.path()).run_to_end() {
-            Ok(output) if output.status.success() => combined_output(&output),
-            failure => {
-                report_skipped(&format!("no small file system can be mounted: {failure:?}"));
-                return;
-            }
-        };
+    let Some(output) = run_with_mount(r#"mount -t tmpfs -o size=64k none "$1""#, script) else { return };
 
     assert_eq!(output.matches("export: cannot write now.json: No space left on device").count(), 2, "{output}");
     assert_ends_with(&output, "old\nold\nnow.json\nnow.txt\nrest\n");

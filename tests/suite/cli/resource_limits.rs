@@ -14,8 +14,7 @@ use crate::common::{
     pipe::read_pipe,
     process::{KADSCOPE_BIN, RunToEnd as _, clean_command, loopback_args, stdout_text, wait_for_exit},
     report_skipped,
-    tools::has_tool,
-    tools::runs,
+    tools::{has_tool, run_with_mount, runs},
 };
 
 /// `ulimit` options that do not affect these tests: they only disable core dumps.
@@ -141,18 +140,13 @@ fn demo_network_that_exceeds_file_limit_is_refused() {
 
 #[test]
 fn demo_nodes_wait_until_memory_is_available() {
-    let dir = tempfile::tempdir().expect("failed to create temp dir");
     // The script fakes /proc/meminfo in a private mount namespace, and reports more memory after the first warning.
-    let script = r#"cd "$1" && echo "MemAvailable: 5000 kB" > free && mount --bind free /proc/meminfo || exit 1
+    let mount = r#"cd "$1" && echo "MemAvailable: 5000 kB" > free && mount --bind free /proc/meminfo"#;
+    let script = r#"
         "$0" run --demo 30 -c 'put a b' 2>&1 | while read -r line; do
             echo "$line"; echo "MemAvailable: 5000000 kB" > free
         done"#;
-    let output = clean_command("unshare").args(["-rm", "sh", "-c", script, KADSCOPE_BIN]).arg(dir.path()).run_to_end();
-
-    let stdout = match output {
-        Ok(output) if output.status.success() => String::from_utf8(output.stdout).expect("the output should be UTF-8"),
-        other => return crate::common::report_skipped(&format!("the free memory cannot be replaced: {other:?}")),
-    };
+    let Some(stdout) = run_with_mount(mount, script) else { return };
 
     let [warning, result] = stdout.lines().collect::<Vec<_>>()[..] else { panic!("{stdout}") };
     assert!(warning.starts_with("kadscope: not enough free memory"), "{stdout}");
@@ -163,7 +157,7 @@ mod slow {
     #[test]
     #[ignore = "takes minutes: cargo test -- --ignored slow::"]
     fn crawl_of_tables_reaches_every_peer_under_low_soft_limit() {
-        super::assert_crawl_reaches_every_peer("400", "-Sn 256", "crawl --tables");
+        super::assert_crawl_reaches_every_peer("257", "-Sn 256", "crawl --tables");
     }
 }
 

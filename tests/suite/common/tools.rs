@@ -2,7 +2,10 @@
 
 use std::{path::Path, process::Command};
 
-use super::{process::RunToEnd as _, report_skipped};
+use super::{
+    process::{KADSCOPE_BIN, RunToEnd as _, clean_command, combined_output},
+    report_skipped, temp_dir,
+};
 
 /// Returns whether a program runs successfully. That it starts is not enough, because Windows has a `python3` that only
 /// points to its store.
@@ -27,6 +30,23 @@ pub(crate) fn has_tool(program: &str) -> bool {
 pub(crate) fn report_missing_tool(tool: &str) {
     assert!(std::env::var_os("KADSCOPE_REQUIRE_TOOLS").is_none(), "{tool} is not installed");
     report_skipped(&format!("{tool} is not installed"));
+}
+
+/// Runs a shell script after the command `mount`, in a mount namespace of its own. `$0` is kadscope, and `$1` an empty
+/// directory. Returns the output, or `None` if the test must be skipped, which depends on `mount` alone.
+pub(crate) fn run_with_mount(mount: &str, script: &str) -> Option<String> {
+    let dir = temp_dir();
+    let run = |script: &str| {
+        clean_command("unshare").args(["-rm", "sh", "-c", script, KADSCOPE_BIN]).arg(dir.path()).run_to_end()
+    };
+    if !run(mount).is_ok_and(|output| output.status.success()) {
+        report_skipped("file systems cannot be mounted");
+        return None;
+    }
+
+    let output = run(&format!("{mount} && cd \"$1\" || exit\n{script}")).expect("failed to run unshare");
+    assert!(output.status.success(), "{}", combined_output(&output));
+    Some(combined_output(&output))
 }
 
 /// Returns a command that runs Node.js in `tests/js`, or `None` if Node.js or the npm packages are not installed.

@@ -3,7 +3,7 @@
 mod slow;
 
 use super::{create_lan, laptop::Laptop, net::Lan, start_tui};
-use crate::common::{assertions::assert_contains, process::RunToEnd as _, report_skipped};
+use crate::common::{assertions::assert_contains, process::RunToEnd as _, report_lan_skipped};
 
 const FIREWALL_RULES: &str = "table inet fw { chain in { type filter hook input priority 0; policy drop; \
     iif lo accept; ct state established,related accept; ip protocol icmp accept; \
@@ -14,7 +14,7 @@ fn lan_with_firewalls(hosts: &[usize]) -> Option<Lan> {
     let lan = create_lan(3)?;
     for &host in hosts {
         if let Err(reason) = run_nft(&lan, host, FIREWALL_RULES) {
-            report_skipped(&format!("nftables cannot be used: {reason}"));
+            report_lan_skipped(&format!("nftables cannot be used: {reason}"));
             return None;
         }
     }

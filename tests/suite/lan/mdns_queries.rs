@@ -4,7 +4,7 @@ use super::{create_lan, firewall::run_nft, laptop::Laptop};
 use crate::common::{
     assertions::assert_contains,
     process::{RunToEnd as _, stdout_text},
-    report_skipped,
+    report_lan_skipped,
 };
 
 #[test]
@@ -13,7 +13,7 @@ fn lost_first_query_is_repeated_although_another_peer_responds() {
     let drop_first_query = "table inet fw { chain in { type filter hook input priority 0; \
         ip saddr 10.99.0.1 udp dport 5353 udp length < 64 numgen inc mod 1000 0 drop; }; }";
     if let Err(reason) = run_nft(&lan, 3, drop_first_query) {
-        return report_skipped(&format!("nftables cannot be used: {reason}"));
+        return report_lan_skipped(&format!("nftables cannot be used: {reason}"));
     }
     let stranger = Laptop::start(&lan, 2, &["--protocol", "/other/kad/1.0.0"]);
     stranger.wait_for("listening");

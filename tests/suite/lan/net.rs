@@ -10,7 +10,7 @@ use std::{
 use crate::common::{
     child::Process,
     process::{KADSCOPE_BIN, RunToEnd as _, clean_command},
-    report_skipped,
+    report_lan_skipped,
 };
 
 /// The environment variable that selects the helper program that `lan::helper_process` runs.
@@ -30,7 +30,7 @@ impl Lan {
         let id = format!("kadscope-{}-{}", std::process::id(), NEXT_NETWORK_ID.fetch_add(1, Ordering::Relaxed));
         let mut lan = Self { namespaces: Vec::new() };
         if let Err(reason) = lan.add_namespace(format!("{id}-hub")) {
-            report_skipped(&format!("network namespaces cannot be created: {reason}"));
+            report_lan_skipped(&format!("network namespaces cannot be created: {reason}"));
             return None;
         }
         lan.connect_hosts(&id, addresses).expect("a permitted user can connect namespaces");

@@ -4,7 +4,7 @@ use super::{create_lan, firewall::run_nft, laptop::Laptop, net::Lan, start_tui};
 use crate::common::{
     assertions::assert_contains,
     process::RunToEnd as _,
-    report_skipped,
+    report_lan_skipped,
     terminal::{Terminal, key},
 };
 
@@ -28,7 +28,9 @@ fn machine_with_only_loopback() -> Option<Lan> {
 /// Creates two machines, with these rules on the first.
 fn lan_with_rules(rules: &str) -> Option<Lan> {
     let lan = create_lan(2)?;
-    run_nft(&lan, 1, rules).inspect_err(|reason| report_skipped(&format!("nftables cannot be used: {reason}"))).ok()?;
+    run_nft(&lan, 1, rules)
+        .inspect_err(|reason| report_lan_skipped(&format!("nftables cannot be used: {reason}")))
+        .ok()?;
     Some(lan)
 }
 

@@ -7,7 +7,7 @@ use crate::common::{
     assertions::assert_contains,
     child::Process,
     process::{RunToEnd as _, stdout_text},
-    report_skipped,
+    report_lan_skipped,
 };
 
 fn start(lan: &Lan, host: usize, arguments: &[&str]) -> Process {
@@ -67,7 +67,7 @@ fn announced_address_is_dialed_once() {
     let Some(lan) = create_lan(2) else { return };
     let count_dials = "table inet fw { chain out { type filter hook output priority 0; tcp flags == syn counter; }; }";
     if let Err(reason) = run_nft(&lan, 1, count_dials) {
-        return report_skipped(&format!("nftables cannot be used: {reason}"));
+        return report_lan_skipped(&format!("nftables cannot be used: {reason}"));
     }
     let node = start(&lan, 2, &["run", "--ready", "0", "--listen", "/ip4/10.99.0.2/tcp/4001", "-"]);
     node.wait_for("listening ");

@@ -3,14 +3,14 @@
 use std::path::Path;
 
 use super::{create_lan, laptop::Laptop, net::Lan};
-use crate::common::report_skipped;
+use crate::common::report_lan_skipped;
 
 const TUNNEL_ADDRESS: &str = "10.8.0.2";
 
 /// Returns a network of two hosts, the first with a full-tunnel VPN. Returns `None` if the test must be skipped.
 fn lan_with_vpn() -> Option<Lan> {
     if !Path::new("/dev/net/tun").exists() {
-        report_skipped("this system has no /dev/net/tun");
+        report_lan_skipped("this system has no /dev/net/tun");
         return None;
     }
     let lan = create_lan(2)?;

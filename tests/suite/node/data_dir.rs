@@ -589,9 +589,7 @@ fn put_fails_if_disk_is_full() {
     if !is_linux("mount namespaces") {
         return;
     }
-    let dir = tempfile::tempdir().expect("failed to create a temp dir");
     let script = r#"
-        mount -t tmpfs -o size=64k none "$1" && cd "$1" || exit 77
         run() { "$0" run --no-mdns --listen /ip4/127.0.0.1/tcp/0 --data data "$@"; }
         run -c 'quorum 1'
         head -c 100000 /dev/zero >rest 2>/dev/null; truncate -s -8192 rest
@@ -600,13 +598,8 @@ fn put_fails_if_disk_is_full() {
         run -c 'get small'
         cat data/records.jsonl"#;
 
-    let result = clean_command("unshare").args(["-rm", "sh", "-c", script, KADSCOPE_BIN]).arg(dir.path()).run_to_end();
-    let output = match result {
-        Ok(output) if output.status.success() => combined_output(&output),
-        failure => {
-            crate::common::report_skipped(&format!("no small file system can be mounted: {failure:?}"));
-            return;
-        }
+    let Some(output) = crate::common::tools::run_with_mount(r#"mount -t tmpfs -o size=64k none "$1""#, script) else {
+        return;
     };
 
     assert_contains(&output, "not ok: put: cannot write data/records.jsonl: No space left on device");
