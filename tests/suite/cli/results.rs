@@ -37,12 +37,6 @@ fn step_finishes_no_other_command_in_a_check() {
 }
 
 #[test]
-fn long_key_of_a_put_is_said_to_count_twice() {
-    let output = run_kadscope(&DEMO, &[&format!("put {} x", "k".repeat(8_200))]);
-    assert_contains(&stdout_text(&output), "counts twice");
-}
-
-#[test]
 fn saved_screen_has_no_gaps_between_wide_characters() {
     let lecture = Lecture::new("");
     lecture.run_successfully(&[&["run"], &DEMO[..], &command_args(&["put 牛乳 x", "screen s.txt"])].concat());

@@ -402,20 +402,21 @@ async fn full_store_reports_limit_and_remedy() {
 #[tokio::test(flavor = "multi_thread")]
 async fn overlong_key_is_refused_with_reason() {
     let mut node = NodeHarness::start_isolated(|_| {}).await;
-    let expected = |bytes| {
+    let expected = |size: &str| {
         format!(
-            "nothing sent: the key is too long. It is {bytes} bytes, and peers accept messages of at most 16384 \
+            "nothing sent: the key is too long. It is {size}, and peers accept messages of at most 16384 \
              bytes; use a shorter key, or hash it with hash:TEXT"
         )
     };
 
     let key = "k".repeat(20_000);
-    for line in [format!("get {key}"), format!("put {key} 1"), format!("provide {key}"), format!("providers {key}")] {
-        assert_refused(&mut node, &line, &expected(20_000)).await;
+    for line in [format!("get {key}"), format!("provide {key}"), format!("providers {key}")] {
+        assert_refused(&mut node, &line, &expected("20000 bytes")).await;
     }
 
     // A PUT_VALUE message contains the key twice, so a shorter key already exceeds the limit.
-    assert_refused(&mut node, &format!("put {} 1", &key[..9_000]), &expected(9_000)).await;
+    assert_refused(&mut node, &format!("put {} 1", &key[..9_000]), &expected("9000 bytes and counts twice in a `put`"))
+        .await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
