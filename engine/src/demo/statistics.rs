@@ -233,11 +233,11 @@ fn apply_store_event(
             update_expiry(key, None, None);
         }
         NodeEvent::ProviderAdded(record) => {
-            demo.on_provider_added(node_index, &record.key, record.peer, collector.clock.now());
+            demo.on_provider_record(node_index, &record.key, record.peer, true, collector.clock.now());
             update_expiry(&record.key, Some(record.peer), record.expires_in);
         }
         NodeEvent::ProviderExpired { key, peer, .. } => {
-            demo.set_provider_holder(node_index, key, *peer, false);
+            demo.on_provider_record(node_index, key, *peer, false, collector.clock.now());
             update_expiry(key, Some(*peer), None);
         }
         // The node refused a record, or is about to store a replacement.

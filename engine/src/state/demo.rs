@@ -81,7 +81,7 @@ struct Holders {
     nodes: BTreeMap<NodeIndex, HeldCopy>,
     /// The fingerprint of the value that was published last.
     latest_value: Option<u64>,
-    /// When a different value was last published, or a new provider announced the key.
+    /// When a different value was last published, or a node began or ceased to provide the key.
     changed_at: Option<Timestamp>,
     /// The logical time at which the first of the nodes received the record.
     first_stored_at: u64,
@@ -454,16 +454,26 @@ impl DemoNetwork {
         self.holders.get(&(RecordKind::Value, key.clone()))?.nodes.get(&node_index)?.expires_at
     }
 
-    /// Records that a node has stored a provider record.
-    pub fn on_provider_added(&mut self, node_index: NodeIndex, key: &Key, provider: PeerId, now: Timestamp) {
-        let is_new = self.provider_holders(key, &provider).next().is_none();
-        self.set_provider_holder(node_index, key, provider, true);
-        if is_new && let Some(holders) = self.holders.get_mut(&(RecordKind::Provider, key.clone())) {
+    /// Records that a node has stored or dropped a provider record.
+    pub fn on_provider_record(
+        &mut self,
+        node_index: NodeIndex,
+        key: &Key,
+        provider: PeerId,
+        is_held: bool,
+        now: Timestamp,
+    ) {
+        let was_held = self.provider_holders(key, &provider).any(|holder| holder == node_index);
+        self.set_provider_holder(node_index, key, provider, is_held);
+        if was_held != is_held
+            && self.nodes[node_index].peer == provider
+            && let Some(holders) = self.holders.get_mut(&(RecordKind::Provider, key.clone()))
+        {
             holders.changed_at = Some(now);
         }
     }
 
-    /// Returns when a key last got a different value, or a new provider.
+    /// Returns when a key last got a different value, or gained or lost a provider.
     pub fn changed_at(&self, kind: RecordKind, key: &Key) -> Option<Timestamp> {
         self.holders.get(&(kind, key.clone()))?.changed_at
     }

@@ -320,6 +320,12 @@ impl Peers {
         was_known
     }
 
+    /// Restores a hidden peer from a snapshot. If the peer never sent anything, no other event there mentions it.
+    pub(super) fn on_hidden(&mut self, id: PeerId, now: Timestamp) -> bool {
+        self.upsert(id, now, |_| {});
+        self.hide(id)
+    }
+
     /// Hides a peer that is not connected, for as long as it is outside the routing table.
     pub(super) fn hide(&mut self, id: PeerId) -> bool {
         self.get(&id).is_some_and(|peer| peer.status != PeerStatus::Connected)
@@ -385,10 +391,9 @@ impl Peers {
         })
     }
 
-    /// Removes a peer that has just disconnected, if it will never be back, or has visited without sending anything.
+    /// Removes a peer that has just disconnected, if it will never be back.
     pub(super) fn remove_if_temporary(&mut self, id: PeerId) {
-        let is_anonymous = |peer: &Peer| peer.is_hidden() && peer.agent.is_none() && peer.sources.is_empty();
-        if self.get(&id).is_some_and(|peer| (peer.is_temporary() || is_anonymous(peer)) && !peer.is_in_table) {
+        if self.get(&id).is_some_and(|peer| peer.is_temporary() && !peer.is_in_table) {
             self.remove(id);
         }
     }

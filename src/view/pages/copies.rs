@@ -64,8 +64,13 @@ pub(crate) fn write(page: &mut PageWriter, scene: &Scene, key: &Key, kind: Recor
         "last round",
         outcome.map(|outcome| format!("{} · {outcome}", text::format_session_time(last.at))),
     );
-    if kind == RecordKind::Value && last.copies.holder_count() > 0 {
-        page.optional_field("since then", scene.holders(Subject::new(kind, key)).describe_expired(scene.now));
+    let holders = scene.holders(Subject::new(kind, key));
+    let query = scene.state.queries.get(last.query);
+    let is_replaced = query.is_some_and(|query| scene.changes_since(query, &holders).is_value_replaced);
+    if is_replaced {
+        page.field("since then", "another value has replaced this one");
+    } else if kind == RecordKind::Value && last.copies.holder_count() > 0 {
+        page.optional_field("since then", holders.describe_expired(scene.now));
     }
     page.optional_field("new round", format_running_round(scene, key, kind));
     write_history(page, scene, rounds);
@@ -81,7 +86,8 @@ pub(crate) fn write(page: &mut PageWriter, scene: &Scene, key: &Key, kind: Recor
     }
     page.blank_line();
 
-    let former_holders = lost_copies(scene, rounds);
+    let mut former_holders: Vec<PeerId> = last.copies.closest.iter().map(|copy| copy.peer).collect();
+    former_holders.retain(|peer| is_replaced || !matches!(holders.get(peer), Holding::Copy | Holding::OtherValue));
     let columns = peer_columns(scene, rounds, best_value, &former_holders, page.width);
     let table_width = to_u16(page.width).saturating_sub(1);
     let indented = |line: Line<'static>| std::iter::once(Span::raw(" ")).chain(line.spans).collect::<Line>();
@@ -137,15 +143,6 @@ fn write_history(page: &mut PageWriter, scene: &Scene, rounds: &CopyRounds) {
         format!("{} → {}/{}", rounds.summaries[first_drawn].holder_count, last.holder_count, last.responder_count);
     chart.push_span(format!(" {trend} peers · {period}"));
     page.field_line("rounds", chart);
-}
-
-/// Returns the peers of the last round that are no longer known to hold what they returned.
-fn lost_copies(scene: &Scene, rounds: &CopyRounds) -> Vec<PeerId> {
-    let holders = scene.holders(Subject::new(rounds.kind, &rounds.key));
-    let query = scene.state.queries.get(rounds.latest.query);
-    let is_replaced = query.is_some_and(|query| scene.changes_since(query, &holders).is_value_replaced);
-    let peers = rounds.latest.copies.closest.iter().map(|copy| copy.peer);
-    peers.filter(|peer| is_replaced || !matches!(holders.get(peer), Holding::Copy | Holding::OtherValue)).collect()
 }
 
 /// Returns the columns of the table of closest peers. Each row is a peer's result and the peer's rank by distance.

@@ -6,9 +6,9 @@ use std::{
     time::{Duration, SystemTime},
 };
 
-use super::providers::FinalProviders;
 use super::{
     lookup::{LookupCounts, LookupEnd, LookupPeer, RuleViolation},
+    providers::Presence,
     target::TargetStatus,
 };
 use crate::{
@@ -22,7 +22,7 @@ use crate::{
     event::{CopyReport, GroundTruth, StoreCheck, Verdict},
     format::Message,
     format::format_kind,
-    state::{Lookup, Peers, crawl::KnownClosest, notices::NoticeKind, queries::lookup::PeerStage},
+    state::{Lookup, Peer, Peers, State, crawl::KnownClosest, notices::NoticeKind, queries::lookup::PeerStage},
 };
 
 /// Limit on the lookups kept per bootstrap, which runs one for each bucket beyond the closest non-empty one.
@@ -121,8 +121,10 @@ pub struct Query {
     pub chosen: Option<ChosenValue>,
     /// The providers found. A long list is truncated when the query finishes.
     pub providers: BTreeSet<PeerId>,
-    /// What was known about the providers when the result was given.
-    pub final_providers: FinalProviders,
+    /// The [ranked providers](Self::ranked_providers) as they were when the result was given.
+    pub final_providers: Vec<(Presence, PeerId)>,
+    /// The providers that it found or announced, and that were not known to have gone or withdrawn by then.
+    pub live_providers: Vec<PeerId>,
     /// The number of providers that were found but not kept.
     pub dropped_providers: usize,
     /// The number of providers without an address. kad counts them as queried peers, but no other count here does.
@@ -190,7 +192,8 @@ impl Query {
             origins: HashMap::new(),
             chosen: None,
             providers: BTreeSet::new(),
-            final_providers: FinalProviders::default(),
+            final_providers: Vec::new(),
+            live_providers: Vec::new(),
             dropped_providers: 0,
             providers_without_address: 0,
             lookups: vec![lookup],
@@ -249,6 +252,27 @@ impl Query {
         } else {
             lookup.next_peers(now)
         }
+    }
+
+    /// Returns the providers that were found, starting with those that are there.
+    pub fn ranked_providers(&self, state: &State) -> Vec<(Presence, PeerId)> {
+        let mut ranked: Vec<(Presence, PeerId)> =
+            self.providers.iter().map(|peer| (self.presence(peer, state), *peer)).collect();
+        ranked.sort_unstable();
+        ranked
+    }
+
+    /// The query's own request counts for more than a connection, which outlasts an unplugged peer.
+    pub fn presence(&self, provider: &PeerId, state: &State) -> Presence {
+        if *provider == state.session.peer {
+            return Presence::Present;
+        }
+        let peer = state.peers.get(provider);
+        if peer.is_some_and(Peer::has_left) {
+            return Presence::Left;
+        }
+        let requested = self.lookup().and_then(|lookup| lookup.peer(provider)).and_then(Presence::from_request);
+        requested.or(peer.map(Presence::from_connection)).unwrap_or(Presence::Unknown)
     }
 
     /// Returns the best value that a `get` or `copies` has found.

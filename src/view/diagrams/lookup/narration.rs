@@ -111,7 +111,7 @@ fn named_peers(scene: &Scene, query: &Query) -> Vec<PeerId> {
 }
 
 fn providers_as_seen(scene: &Scene, query: &Query) -> Vec<(Presence, PeerId)> {
-    if query.finished.is_some() { query.final_providers.ranked.clone() } else { query.ranked_providers(scene.state) }
+    if query.finished.is_some() { query.final_providers.clone() } else { query.ranked_providers(scene.state) }
 }
 
 /// Returns the tour's caption for the current step of its first lookup.

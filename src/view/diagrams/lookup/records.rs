@@ -174,10 +174,13 @@ impl<'a> Findings<'a> {
         })
     }
 
-    /// Returns whether this node holds a provider's record, and already did when the query started.
+    /// Returns whether this node held a provider's record when the query started.
     fn held_record_of(&self, provider: PeerId) -> bool {
-        let record = self.scene.state.records.find(&RecordIdentity::new(self.query.key.clone(), Some(provider)));
-        record.is_some_and(|record| record.first_arrived_at <= Some(self.query.started))
+        let records = &self.scene.state.records;
+        let identity = RecordIdentity::new(self.query.key.clone(), Some(provider));
+        let removed_since = records.removed.iter().rev().take_while(|removed| removed.removed_at > self.query.started);
+        let mut held = records.find(&identity).into_iter().chain(removed_since.map(|removed| &removed.record));
+        held.any(|record| *record.identity == identity && record.first_arrived_at <= Some(self.query.started))
     }
 
     /// Returns an updated status, such as "now stopped" or "expired", for a node on which the query has seen a record.
@@ -225,6 +228,7 @@ impl<'a> Findings<'a> {
             Holding::Expired(_) => Status::new(Mark::FormerHolder, "expired"),
             Holding::Nothing if was_away => Status::former_holder(),
             _ if is_announcement => Status::new(Mark::Sent, "sent"),
+            Holding::Unchecked if self.changes.is_renewed && !was_away => Status::new(Mark::Responded, "unchecked"),
             Holding::Sent | Holding::Nothing | Holding::Unchecked => Status::former_holder(),
         })
     }

@@ -83,12 +83,12 @@ impl<'a> KeyMap<'a> {
         }
     }
 
-    /// Draws the tree without the answer, the heading or the bracket, and returns the legend. Peers that have left are
+    /// Draws the tree without the answer, the heading or the bracket, and returns the legend. Peers that are gone are
     /// drawn only if they are in the lookup.
     pub(crate) fn draw_compact(&self, canvas: &mut Canvas, area: Rect) -> Legend {
         let (mut tree, _) = self.build();
         let lookup = self.query.and_then(Query::lookup);
-        for peer in self.scene.state.peers.filter_candidates().filter(|peer| peer.has_left()) {
+        for peer in self.scene.state.peers.filter_candidates().filter(|peer| peer.is_gone()) {
             if lookup.is_none_or(|lookup| lookup.peer(&peer.id).is_none()) {
                 tree.remove(&peer.position.distance(&self.target.position));
             }

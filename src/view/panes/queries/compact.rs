@@ -48,7 +48,7 @@ pub(super) fn fits(scene: &Scene, area: Rect, window: Rect, query: &Query) -> bo
     let has_room = height >= TOP_HEIGHT + MAP_HEIGHT && area.width >= MIN_WIDTH;
 
     let is_drawn =
-        |peer: &&Peer| !peer.has_left() || query.lookup().is_some_and(|lookup| lookup.peer(&peer.id).is_some());
+        |peer: &&Peer| !peer.is_gone() || query.lookup().is_some_and(|lookup| lookup.peer(&peer.id).is_some());
     let peer_counts = [
         demo.nodes.len().saturating_sub(1),
         state.peers.iter().filter(|peer| !peer.is_temporary()).filter(is_drawn).take(MAX_PEERS + 1).count(),

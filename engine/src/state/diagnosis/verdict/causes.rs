@@ -114,6 +114,7 @@ fn describe_delay(query: &Query, state: &State) -> Option<Message> {
     let took = Message::from(format!("{took} {}", format_short_duration(elapsed)));
     // An earlier sentence of the result may already have said that these peers did not respond.
     let is_said = query.target_peer.is_some_and(|target| breakdown.unresponsive_peers.contains(&target))
+        || query.copies.as_ref().is_some_and(|copies| copies.response_count() < copies.closest.len())
         || describe_stale_entries(query, state).is_some();
     let delay = if is_said {
         took + " waiting for " + unresponsive

@@ -1,5 +1,7 @@
 //! What has happened to a record since a query for it ended.
 
+use std::collections::BTreeSet;
+
 use super::{Holders, Holding, Oracle, Provision, Subject, sightings::RecordLog};
 use crate::{
     dht::{Key, PeerId, Timestamp},
@@ -9,6 +11,7 @@ use crate::{
 
 /// The changes that a query's result cannot know of. [`Holders`] tells what has become of each peer's copy.
 #[derive(Clone, Debug, Default)]
+#[expect(clippy::struct_excessive_bools, reason = "the changes are independent")]
 pub struct Changes {
     /// Whether a different value has replaced the one that the query found or stored.
     pub is_value_replaced: bool,
@@ -16,6 +19,8 @@ pub struct Changes {
     pub lacks_own_copy: bool,
     /// Whether a value or a provider has turned up that the query did not find.
     pub has_arrival: bool,
+    /// Whether a peer has sent the record again, and so probably to the other holders too.
+    pub is_renewed: bool,
     /// The query's providers that have gone or withdrawn.
     pub lost_providers: Vec<PeerId>,
 }
@@ -32,14 +37,30 @@ impl State {
             matches!(oracle, Oracle::Demo(demo) if demo.changed_at(subject.kind, &query.key) > Some(end));
         let has_news = has_demo_news || log.last_news() > Some(end);
         let lacks_own_copy = holders.own.is_none() && self.knows_own_record(&key);
-        let mut changes = Changes { lacks_own_copy, ..Changes::default() };
+        let mut changes = Changes { lacks_own_copy, is_renewed: log.received_at > Some(end), ..Changes::default() };
 
         if subject.kind == RecordKind::Provider {
             let providers = self.providers(&query.key, oracle, now);
-            let reported = query.reported_providers(self.session.peer);
+            let reported = self.reported_providers(query);
             let has_new_provider = providers.with(Provision::Active).any(|peer| !reported.contains(&peer));
             changes.has_arrival = has_news && has_new_provider && !query.kind.stores();
-            changes.lost_providers = query.live_providers().filter(|peer| !providers.is_active(peer)).collect();
+            for peer in &query.live_providers {
+                let held_record = query
+                    .truth
+                    .as_ref()
+                    .is_none_or(|truth| truth.holders.contains(peer) || truth.guests.contains(peer));
+                let is_lost = match providers.get(peer) {
+                    Some(Provision::Active) => false,
+                    // A demo also knows of withdrawals that came before the query.
+                    Some(Provision::Withdrawn) => has_demo_news || holders.get(peer) != Holding::Copy,
+                    Some(Provision::Gone) => true,
+                    // The recording of a demo lacks the renewals on other nodes.
+                    None => !matches!(oracle, Oracle::RecordedDemo(_)),
+                };
+                if held_record && is_lost {
+                    changes.lost_providers.push(*peer);
+                }
+            }
         } else if query.kind.stores() || query.found_value().is_some() {
             changes.is_value_replaced = self.is_value_replaced(query, holders, &log, has_demo_news);
         } else {
@@ -47,6 +68,24 @@ impl State {
                 has_news && (holders.own.is_some() || holders.peers_with(Holding::Copy).next().is_some());
         }
         changes
+    }
+
+    /// Returns the providers that a query has found or announced.
+    fn reported_providers(&self, query: &Query) -> BTreeSet<PeerId> {
+        let checked = query.copies.iter().flat_map(|copies| &copies.closest).flat_map(|copy| &copy.providers);
+        let announced = query.kind.is_provide().then_some(self.session.peer);
+        query.providers.iter().chain(checked).copied().chain(announced).collect()
+    }
+
+    /// Returns the providers of a query that has just ended, except for those known to have gone or withdrawn.
+    pub(in crate::state) fn live_providers(&self, query: &Query) -> Vec<PeerId> {
+        let reported = self.reported_providers(query);
+        let Some(end) = query.finished.filter(|_| !reported.is_empty()) else { return Vec::new() };
+        let known = self.providers(&query.key, Oracle::None, end);
+        reported
+            .into_iter()
+            .filter(|peer| known.is_active(peer) && query.presence(peer, self).mark().is_none())
+            .collect()
     }
 
     /// Returns whether the listed store tells what this node holds for a key. Another program may report its records

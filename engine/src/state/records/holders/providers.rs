@@ -34,6 +34,10 @@ impl Providers {
         self.0.iter().filter(move |(_, other)| **other == provision).map(|(peer, _)| *peer)
     }
 
+    pub(super) fn get(&self, peer: &PeerId) -> Option<Provision> {
+        self.0.get(peer).copied()
+    }
+
     pub fn is_active(&self, peer: &PeerId) -> bool {
         self.0.get(peer) == Some(&Provision::Active)
     }

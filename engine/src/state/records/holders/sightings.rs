@@ -403,9 +403,6 @@ impl State {
             Sighting { expires_at: ttl.map(|ttl| end.after(ttl).after(TTL_RESOLUTION)), ..sighting }
         };
         let mut seen = lookup_sightings(query);
-        if !is_overtaken {
-            seen.extend(self.store_sightings(query, own, end));
-        }
         for found in &query.values {
             let sighting = returned(&found.value);
             for holder in found.holders.iter().flatten() {
@@ -413,6 +410,10 @@ impl State {
                 let (publisher, ttl) = origin.map_or((None, None), |origin| (origin.publisher, origin.expires_in));
                 seen.insert(*holder, dated(sighting.clone(), holder, publisher, ttl));
             }
+        }
+        // A `get` of js-libp2p corrects the peers that have returned an old value, so its stores are the later news.
+        if !is_overtaken {
+            seen.extend(self.store_sightings(query, own, end));
         }
         for copy in query.copies.iter().flat_map(|copies| &copies.closest) {
             let sighting = copy

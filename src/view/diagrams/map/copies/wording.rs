@@ -229,7 +229,7 @@ impl Copies<'_> {
                 .and_then(Query::lookup);
             let has_responded = |peer: &PeerId| lookup.is_some_and(|lookup| lookup.has_response_from(peer));
             let was_checked_once = self.closest.iter().any(|peer| !self.is_checked(peer) && has_responded(peer));
-            let since = if was_checked_once { " since" } else { "" };
+            let since = if was_checked_once { " since the lookup" } else { "" };
             remarks.push(format!("{} {verb} not checked{since}.", pluralize(unchecked, "close peer")));
         }
         remarks

@@ -12,7 +12,7 @@ use super::{
     play_checked,
     rows::{lookup_text, row_of},
 };
-use crate::common::wait::wait_until_async;
+use crate::common::{NodeHarness, wait::wait_until_async};
 
 const PREFIX: &str = "Earlier: ";
 
@@ -104,6 +104,27 @@ async fn restarted_demo_node_is_shown_with_what_it_holds() {
 }
 
 #[tokio::test]
+async fn withdrawal_before_a_query_is_no_change() {
+    let mut demo = NodeHarness::demo(3, |_| {}).await;
+    demo.run_ok("provide film").await;
+    demo.select_node("n1").await;
+    demo.run_ok("provide film").await;
+    demo.run_ok("unprovide film").await;
+    demo.select_node("n2").await;
+    demo.assert_succeeds("providers film", "2 peers").await;
+    assert_shows(&draw(&world_of(&demo)).text(), "Provided by ");
+}
+
+#[tokio::test]
+async fn renewed_announcement_is_no_change() {
+    let mut network = begin(Setup::Regular, &["join alice", "join bob", "bob: provide film"]).await;
+    play_all(&mut network, &["alice: providers film", "later", "bob: provide film"]).await;
+    let mut world = network.members["alice"].live();
+    world.now = world.now.after(world.state.session.record_ttl).before(Duration::from_secs(240));
+    assert_shows(&draw(&world).text(), "Provided by ");
+}
+
+#[tokio::test]
 async fn newcomer_that_names_no_provider_has_no_record() {
     let steps = ["join alice", "join bob", "bob: provide film", "bob: unprovide film", "join carol"];
     let mut network = begin(Setup::Regular, &steps).await;
@@ -131,7 +152,7 @@ async fn tree_stays_below_the_lookup_when_a_node_restarts() {
 
 #[tokio::test]
 async fn expiry_reaches_every_view() {
-    let ttl = Duration::from_secs(5);
+    let ttl = Duration::from_secs(3_600);
     let mut bob = join(&[], |config| config.record_ttl = ttl).await;
     let mut alice = join(&[&bob], |_| {}).await;
     bob.wait_for_table_size(1).await;
@@ -212,7 +233,7 @@ async fn vanished_peer_is_described_in_every_view() {
 
     bob.crash();
     alice.wait_for_state(|state| state.peers.get(&peer).is_some_and(Peer::is_gone)).await;
-    assert_shows(&draw(&world_of(&alice).with_page(Page::RoutingTable(owner))).text(), "× unreachable  /ip4");
+    assert_shows(&world_of(&alice).with_page(Page::RoutingTable(owner)).screen(160, 100), "× unreachable  /ip4");
 }
 
 #[test]

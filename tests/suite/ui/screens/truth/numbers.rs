@@ -1,6 +1,6 @@
 //! The sentences, rows and numbers of one lookup agree with each other.
 
-use kadscope_engine::format::format_short_duration;
+use kadscope_engine::{format::format_short_duration, state::Query};
 
 use super::{super::*, checks::typed_queries, peers::world_of};
 use crate::common::NodeHarness;
@@ -35,7 +35,7 @@ async fn time_of_a_peer_includes_storing() {
     demo.run_ok("put color blue").await;
 
     let world = world_of(&demo);
-    let peer = typed_queries(&world).flat_map(|query| query.lookup_peers()).next().expect("a peer was queried");
+    let peer = typed_queries(&world).flat_map(Query::lookup_peers).next().expect("a peer was queried");
     let between =
         |start: Option<Timestamp>, end: Option<Timestamp>| end.expect("an end").since(start.expect("a start"));
     let total = between(peer.requested_at, peer.completed_at) + between(peer.store_started_at, peer.store_completed_at);
