@@ -302,7 +302,7 @@ impl ReplayTask {
         self.clock.set(if reached_target { target } else { self.player.position().time });
     }
 
-    fn has_event_until(&mut self, time: Timestamp) -> bool {
+    fn has_event_until(&self, time: Timestamp) -> bool {
         self.player.next_event_time().is_some_and(|next| next <= time)
     }
 

@@ -78,6 +78,10 @@ impl Widened {
 }
 
 impl Kademlia {
+    fn widened(&self, id: QueryId) -> Option<&Widened> {
+        self.queries.get(&id)?.widened.as_deref().filter(|widened| !widened.is_over)
+    }
+
     fn widened_mut(&mut self, id: QueryId) -> Option<&mut Widened> {
         self.queries.get_mut(&id)?.widened.as_deref_mut().filter(|widened| !widened.is_over)
     }
@@ -174,9 +178,9 @@ impl Kademlia {
     }
 
     /// Returns whether the tap reports a new request of kad that must be neither sent nor emitted.
-    pub(super) fn is_duplicate(&mut self, id: QueryId, rpc: &Rpc) -> bool {
+    pub(super) fn is_duplicate(&self, id: QueryId, rpc: &Rpc) -> bool {
         matches!(rpc.phase, Phase::Dialing | Phase::Asked { after_dial: false })
-            && self.widened_mut(id).is_some_and(|widened| {
+            && self.widened(id).is_some_and(|widened| {
                 rpc.kind == widened.kind && (widened.is_ending || widened.ahead.contains_key(&rpc.peer))
             })
     }

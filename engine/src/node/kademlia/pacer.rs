@@ -52,8 +52,8 @@ pub(super) struct Decisions {
 }
 
 impl Decisions {
-    /// Returns whether a request has reached `threshold`. If not, the next poll is no later than when it will.
-    fn has_reached(&mut self, request: &Request, threshold: Option<Duration>, now: Instant) -> bool {
+    /// Returns whether a request has reached `threshold`. If not, makes sure that the next poll is due by then.
+    fn poll_threshold(&mut self, request: &Request, threshold: Option<Duration>, now: Instant) -> bool {
         let Some(deadline) = threshold.and_then(|threshold| request.started_at.checked_add(threshold)) else {
             return false;
         };
@@ -180,18 +180,18 @@ impl Pacer {
             let mut overdue: Vec<RpcKind> = Vec::new();
             for (&peer, request) in query.awaited.iter_mut().filter(|(_, request)| request.kind != RpcKind::PutValue) {
                 let slow_after = self.thresholds.slow_after(&peer, round_trips.get(&peer), request.needs_dial);
-                if !request.is_slow && decisions.has_reached(request, slow_after, now) {
+                if !request.is_slow && decisions.poll_threshold(request, slow_after, now) {
                     request.is_slow = true;
                     self.thresholds.on_slow(peer);
                     decisions.actions.push((id, Action::ReportSlow(peer)));
                 }
-                if request.is_slow || decisions.has_reached(request, self.thresholds.overdue_after(), now) {
+                if request.is_slow || decisions.poll_threshold(request, self.thresholds.overdue_after(), now) {
                     overdue.push(request.kind);
                 }
 
                 let Some(early_end) = &mut query.early_end else { continue };
                 // kad's own timer starts only when it gets to the peer.
-                if query.is_widened && decisions.has_reached(request, Some(PEER_TIMEOUT), now) {
+                if query.is_widened && decisions.poll_threshold(request, Some(PEER_TIMEOUT), now) {
                     early_end.on_timeout(peer);
                 } else if request.is_slow {
                     early_end.on_slow(peer);
