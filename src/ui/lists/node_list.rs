@@ -305,8 +305,9 @@ impl<'a> NodeList<'a> {
         let demo = self.demo;
         let local_peer = &state.session.peer;
         let is_asked = |words: &[&str]| !filter.is_empty() && words.iter().any(|word| matches_filter(filter, word));
-        let mut nodes = HashSet::new();
         let is_cut_off = |index: &NodeIndex| demo.are_partitioned(&demo.nodes[*index].peer, local_peer);
+
+        let mut nodes = HashSet::new();
         if is_asked(&["cut off"]) {
             nodes.extend(demo.nodes.indices().filter(is_cut_off));
         }
@@ -329,12 +330,11 @@ impl<'a> NodeList<'a> {
             let closest = demo.closest(&target.position, state.session.k, Some(local_peer));
             nodes.extend(closest.into_iter().filter(|index| !self.is_holder(*index) && !is_cut_off(index)));
         }
-        if is_asked(&["responded"]) {
-            let peers =
-                state.queries.iter().find(|query| query.key == target.key).into_iter().flat_map(Query::lookup_peers);
-            nodes.extend(
-                peers.filter(|peer| peer.stage == PeerStage::Responded).filter_map(|peer| demo.index_of(&peer.id)),
-            );
+        if is_asked(&["responded"])
+            && let Some(query) = state.queries.iter().find(|query| query.key == target.key)
+        {
+            let responders = query.lookup_peers().filter(|peer| peer.stage == PeerStage::Responded);
+            nodes.extend(responders.filter_map(|peer| demo.index_of(&peer.id)));
         }
         nodes
     }

@@ -214,14 +214,19 @@ impl KeyQueue {
             if is_behind_be && !*changes_links {
                 return;
             }
-            let is_key_busy = key.as_ref().is_some_and(|key| !busy_keys.insert(key));
+
+            let is_key_busy = match key.as_ref() {
+                Some(key) => !busy_keys.insert(key),
+                None => false,
+            };
             let is_blocked = (is_key_busy && !self.is_paused) || (*switches_node && is_any_waiting);
-            if let Some(dispatch) = dispatch.take_if(|_| !is_blocked) {
+            if !is_blocked && let Some(dispatch) = dispatch.take() {
                 match dispatch() {
                     Ok(()) => self.is_paused = pauses.unwrap_or(self.is_paused),
                     Err(InboxFull) => self.refused.push_back((*id, line.clone())),
                 }
             }
+
             if *switches_node && (dispatch.is_none() || is_any_waiting) {
                 return;
             }

@@ -77,9 +77,10 @@ fn result_and_reason(scene: &Scene, query: &Query, lookup: &Lookup) -> Vec<Span<
         return [Span::styled(headline, style)].into_iter().chain(detail.map(Span::raw)).collect();
     }
 
-    let delay = cause::explain_delay(scene, query, lookup)
-        .filter(|_| scene.state.paused.is_none() && !breaks_rule(scene, query));
-    let explanation = delay.map_or_else(|| progress(scene, query, lookup), |delay| Span::styled(delay, theme.strong));
+    let explanation = match cause::explain_delay(scene, query, lookup) {
+        Some(delay) if scene.state.paused.is_none() && !breaks_rule(scene, query) => Span::styled(delay, theme.strong),
+        _ => progress(scene, query, lookup),
+    };
     headline.map(|headline| Span::styled(headline, style)).into_iter().chain([explanation]).collect()
 }
 

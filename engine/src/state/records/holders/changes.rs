@@ -80,7 +80,10 @@ impl State {
     /// Returns the providers of a query that has just ended, except for those known to have gone or withdrawn.
     pub(in crate::state) fn live_providers(&self, query: &Query) -> Vec<PeerId> {
         let reported = self.reported_providers(query);
-        let Some(end) = query.finished.filter(|_| !reported.is_empty()) else { return Vec::new() };
+        if reported.is_empty() {
+            return Vec::new();
+        }
+        let Some(end) = query.finished else { return Vec::new() };
         let known = self.providers(&query.key, Oracle::None, end);
         reported
             .into_iter()
@@ -101,7 +104,7 @@ impl State {
     fn is_value_replaced(&self, query: &Query, holders: &Holders, log: &RecordLog, has_demo_news: bool) -> bool {
         let key = Key::new(query.key.bytes());
         let own = self.records.find_value(&key);
-        let current_own = own.filter(|_| holders.own == Some(Holding::Copy));
+        let current_own = if holders.own == Some(Holding::Copy) { own } else { None };
         let was_written = has_demo_news || Some(log.changed_at) > query.finished;
         match query.found_value() {
             Some(found) if has_demo_news => current_own.is_none_or(|own| own.value.as_deref() != Some(found)),

@@ -130,11 +130,11 @@ impl Pile<'_> {
         let tree = self.grid.tree;
         let find = |predicate: fn(&Node) -> bool| self.nodes.iter().position(|(_, node)| predicate(node));
         let has_glyphs = self.glyph_layout(is_above_you).is_some();
-        let provider = find(|node| node.mark == Mark::Provider).filter(|_| may_name_provider);
+        let provider = if may_name_provider { find(|node| node.mark == Mark::Provider) } else { None };
 
         // A bare `■` below "you" would be taken for this node's copy, so a holder there needs its name.
         let names_holders = is_above_you && !has_glyphs && !tree.hides_names && provider.is_none();
-        let holder = find(|node| node.mark.is_copy()).filter(|_| names_holders);
+        let holder = if names_holders { find(|node| node.mark.is_copy()) } else { None };
 
         // A node of the route does not get the last free row if a provider or the marks of a mass need that row,
         // because the route is also described in a sentence of its own.

@@ -165,7 +165,10 @@ fn each_request_is_drawn_or_counted_once_below_its_column() {
     for Case { seed, tree, room, theme, .. } in (0..CASE_COUNT).map(Case::with_requests) {
         let grid = Grid::new(&tree, room, &theme);
         let drawing = arrange(&tree, room, &theme);
-        let Some(own_column) = grid.own_column.filter(|_| !grid.hop_rows().is_empty()) else { continue };
+        if grid.hop_rows().is_empty() {
+            continue;
+        }
+        let Some(own_column) = grid.own_column else { continue };
         for (index, column) in grid.columns.iter().enumerate().skip(own_column + 1) {
             // A leaf has a name, and so keeps its mark in the tree.
             let top = if column.shape == Shape::Leaf { grid.ground } else { 0 };
