@@ -60,39 +60,41 @@ fn crawled_peer_json(crawl: &Crawl, crawled: &CrawledPeer, demo: &DemoNetwork) -
 
 /// Returns which peers hold each key, with full details for the last round and a summary of every round.
 pub(super) fn copies_json(state: &State) -> Vec<Value> {
-    let details_json = |round: &RoundResult| {
-        json!({
-            "at": to_seconds(round.at),
-            "query": round.query,
-            "here": round.copies.is_stored_locally,
-            "checks": round.copies.checks,
-            "closest": round.copies.closest.iter().map(|copy| json!({
-                "peer": peer_id_string(&copy.peer),
-                "has": copy.has_record,
-                "expires_in": copy.expires_in.map(|remaining| remaining.as_secs_f64()),
-                "providers": peer_id_strings(&copy.providers),
-                "failure": copy.failure.as_ref().map(Failure::code),
-            })).collect::<Vec<_>>(),
-        })
-    };
-    let summary_json = |round: &RoundSummary| {
-        let mark_json = |(peer, mark): &(PeerId, CopyStatus)| json!({ "peer": peer_id_string(peer), "mark": mark });
-        json!({
-            "at": to_seconds(round.at),
-            "held": round.holder_count,
-            "answering": round.responder_count,
-            "closest": round.iter().map(mark_json).collect::<Vec<_>>(),
-        })
-    };
     let key_json = |rounds: &CopyRounds| {
         json!({
             "key": rounds.key,
             "what": rounds.kind,
-            "last": details_json(&rounds.latest),
-            "rounds": rounds.summaries.iter().map(summary_json).collect::<Vec<_>>(),
+            "last": round_details_json(&rounds.latest),
+            "rounds": rounds.summaries.iter().map(round_summary_json).collect::<Vec<_>>(),
         })
     };
     state.copy_history.iter().map(key_json).collect()
+}
+
+fn round_details_json(round: &RoundResult) -> Value {
+    json!({
+        "at": to_seconds(round.at),
+        "query": round.query,
+        "here": round.copies.is_stored_locally,
+        "checks": round.copies.checks,
+        "closest": round.copies.closest.iter().map(|copy| json!({
+            "peer": peer_id_string(&copy.peer),
+            "has": copy.has_record,
+            "expires_in": copy.expires_in.map(|remaining| remaining.as_secs_f64()),
+            "providers": peer_id_strings(&copy.providers),
+            "failure": copy.failure.as_ref().map(Failure::code),
+        })).collect::<Vec<_>>(),
+    })
+}
+
+fn round_summary_json(round: &RoundSummary) -> Value {
+    let mark_json = |(peer, mark): &(PeerId, CopyStatus)| json!({ "peer": peer_id_string(peer), "mark": mark });
+    json!({
+        "at": to_seconds(round.at),
+        "held": round.holder_count,
+        "answering": round.responder_count,
+        "closest": round.iter().map(mark_json).collect::<Vec<_>>(),
+    })
 }
 
 /// Returns a word for whether the peer was reached, or "walker" for the node that ran the crawl.

@@ -18,29 +18,7 @@ pub(super) fn to_events(state: &State, now: Timestamp) -> Vec<Event> {
     let uptime = now.since(state.records.schedule.started_at);
     let session = SessionInfo { up: Some(uptime), ..state.session.clone() };
     let mut events = vec![Event::Node(NodeEvent::Session(session))];
-
-    if state.wall_clock_anchor.is_some()
-        && let Some(time) = state.wall_clock_at(now)
-    {
-        events.push(Event::Clock { time });
-    }
-    events.extend(state.name.clone().map(|name| Event::Named { name }));
-    if let Some(addresses) = state.program.external_addresses.clone() {
-        events.push(NodeEvent::ExternalAddresses { addresses }.into());
-    }
-    if let Some(fingerprint) = &state.swarm_key_fingerprint {
-        events.push(Event::SwarmKey { fingerprint: fingerprint.clone() });
-    }
-    events.extend(state.lan_address.map(|address| Event::LanAddress { address }));
-    for address in &state.listen_addresses {
-        events.push(Event::Node(NodeEvent::Listening { address: address.clone() }));
-    }
-    if !state.reachability.is_empty() {
-        events.push(Event::Reachability { addresses: state.reachability.clone() });
-    }
-    if state.quorum != Quorum::One {
-        events.push(Event::QuorumChanged { quorum: state.quorum });
-    }
+    push_local_node_events(state, now, &mut events);
 
     for peer in state.peers.including_hidden() {
         push_peer_events(peer, &mut events);
@@ -79,6 +57,32 @@ pub(super) fn to_events(state: &State, now: Timestamp) -> Vec<Event> {
         }
     }
     events
+}
+
+/// Appends the events for this node's clock, name, addresses and settings.
+fn push_local_node_events(state: &State, now: Timestamp, events: &mut Vec<Event>) {
+    if state.wall_clock_anchor.is_some()
+        && let Some(time) = state.wall_clock_at(now)
+    {
+        events.push(Event::Clock { time });
+    }
+    events.extend(state.name.clone().map(|name| Event::Named { name }));
+    if let Some(addresses) = state.program.external_addresses.clone() {
+        events.push(NodeEvent::ExternalAddresses { addresses }.into());
+    }
+    if let Some(fingerprint) = &state.swarm_key_fingerprint {
+        events.push(Event::SwarmKey { fingerprint: fingerprint.clone() });
+    }
+    events.extend(state.lan_address.map(|address| Event::LanAddress { address }));
+    for address in &state.listen_addresses {
+        events.push(Event::Node(NodeEvent::Listening { address: address.clone() }));
+    }
+    if !state.reachability.is_empty() {
+        events.push(Event::Reachability { addresses: state.reachability.clone() });
+    }
+    if state.quorum != Quorum::One {
+        events.push(Event::QuorumChanged { quorum: state.quorum });
+    }
 }
 
 /// Appends the events for the routing tables that were read from other peers, and for the reads that failed.

@@ -129,29 +129,15 @@ fn fitting_lines(
     height: usize,
 ) -> (Vec<Line<'static>>, bool) {
     let theme = scene.theme;
-    let paragraph = |write: &dyn Fn(&mut PageWriter)| {
-        let mut page = PageWriter::new(scene, width);
-        write(&mut page);
-        page.lines
-    };
-    let table = |entries: Vec<(Span<'static>, &str)>| {
-        let cells: Vec<Line> = entries
-            .into_iter()
-            .map(|(symbol, meaning)| Line::from(vec![symbol, Span::raw(format!(" {meaning}"))]))
-            .collect();
-        let cell_width = (cells.iter().map(Line::width).max().unwrap_or(0) + 2).min(usize::from(width) + 2);
-        line::grid(&cells, cell_width, usize::from(width) + 2)
-    };
-
     let glyph_table =
-        |glyphs: &Legend| table(glyphs.entries().map(|(glyph, meaning)| (glyph.clone(), meaning)).collect());
+        |glyphs: &Legend| symbol_table(glyphs.entries().map(|(glyph, meaning)| (glyph.clone(), meaning)), width);
     let line_count = |blocks: &[Vec<Line>]| blocks.iter().map(Vec::len).sum::<usize>();
 
-    let mut blocks = vec![paragraph(&|page| page.answer(&explanation.answer)), glyph_table(glyphs)];
+    let mut blocks = vec![answer_lines(scene, &explanation.answer, width), glyph_table(glyphs)];
     blocks.extend(explanation.notes.iter().map(|note| text::wrap_escaped(note, width.into())));
-    blocks.push(table(
-        explanation.keys.iter().map(|(key, action)| (Span::styled(*key, theme.strong_accent), *action)).collect(),
-    ));
+    let keys = explanation.keys.iter().map(|(key, action)| (Span::styled(*key, theme.strong_accent), *action));
+    blocks.push(symbol_table(keys, width));
+
     let is_too_wide = glyphs.entries().any(|(glyph, meaning)| glyph.width() + text::width(meaning) >= width.into());
     if is_too_wide || line_count(&blocks) > height {
         blocks[1] = glyph_table(&glyphs.clone().shortened());
@@ -159,12 +145,27 @@ fn fitting_lines(
     let is_cut = line_count(&blocks) > height;
     // If the opening paragraph leaves too little room for the glyphs, reduce it to its headline.
     if line_count(&blocks[..2]) > height {
-        blocks[0] = paragraph(&|page| page.answer(&Answer::new(&explanation.answer.headline, "")));
+        blocks[0] = answer_lines(scene, &Answer::new(&explanation.answer.headline, ""), width);
     }
+
     blocks.retain(|block| !block.is_empty());
     while blocks.len() > 1 && line_count(&blocks) > height {
         blocks.pop();
     }
     let has_room_for_gaps = line_count(&blocks) + blocks.len() - 1 <= height;
     (if has_room_for_gaps { blocks.join(&Line::default()) } else { blocks.concat() }, is_cut)
+}
+
+fn answer_lines(scene: &Scene, answer: &Answer, width: u16) -> Vec<Line<'static>> {
+    let mut page = PageWriter::new(scene, width);
+    page.answer(answer);
+    page.lines
+}
+
+/// Arranges symbols and their meanings in as many columns as fit.
+fn symbol_table<'a>(entries: impl Iterator<Item = (Span<'static>, &'a str)>, width: u16) -> Vec<Line<'static>> {
+    let cells: Vec<Line> =
+        entries.map(|(symbol, meaning)| Line::from(vec![symbol, Span::raw(format!(" {meaning}"))])).collect();
+    let cell_width = (cells.iter().map(Line::width).max().unwrap_or(0) + 2).min(usize::from(width) + 2);
+    line::grid(&cells, cell_width, usize::from(width) + 2)
 }

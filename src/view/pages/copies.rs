@@ -41,31 +41,19 @@ const MAX_VALUE_CHARS: usize = 200;
 
 pub(crate) fn write(page: &mut PageWriter, scene: &Scene, key: &Key, kind: RecordKind) {
     let Some(rounds) = scene.state.copy_history.get(key, kind) else {
-        let latest = scene.state.queries.iter().find(|query| query.kind == kind.query_kind() && query.key == *key);
-        if let Some(result) = latest.and_then(Query::format_result) {
-            page.paragraph(&names::render(scene, &result));
-            return;
-        }
-        page.paragraph(if scene.ui.is_replay() {
-            "This key has not been checked yet at this point in the recording."
-        } else {
-            "Finding the peers closest to the key and requesting the record from each of them."
-        });
-        if let Some(since) = format_running_round(scene, key, kind) {
-            page.paragraph(&since);
-        }
+        write_without_rounds(page, scene, key, kind);
         return;
     };
 
     let last = &rounds.latest;
-    let outcome = scene.state.queries.get(last.query).and_then(Query::format_result);
-    let outcome = outcome.map(|message| names::render(scene, &message));
+    let query = scene.state.queries.get(last.query);
+    let outcome = query.and_then(Query::format_result).map(|message| names::render(scene, &message));
     page.optional_field(
         "last round",
         outcome.map(|outcome| format!("{} · {outcome}", text::format_session_time(last.at))),
     );
+
     let holders = scene.holders(Subject::new(kind, key));
-    let query = scene.state.queries.get(last.query);
     let is_replaced = query.is_some_and(|query| scene.changes_since(query, &holders).is_value_replaced);
     if is_replaced {
         page.field("since then", "another value has replaced this one");
@@ -88,28 +76,57 @@ pub(crate) fn write(page: &mut PageWriter, scene: &Scene, key: &Key, kind: Recor
 
     let mut former_holders: Vec<PeerId> = last.copies.closest.iter().map(|copy| copy.peer).collect();
     former_holders.retain(|peer| is_replaced || !matches!(holders.get(peer), Holding::Copy | Holding::OtherValue));
-    let columns = peer_columns(scene, rounds, best_value, &former_holders, page.width);
-    let table_width = to_u16(page.width).saturating_sub(1);
-    let indented = |line: Line<'static>| std::iter::once(Span::raw(" ")).chain(line.spans).collect::<Line>();
-    page.line(indented(columns.titles(table_width, scene.theme.quiet)));
-    for (copy, rank) in last.copies.closest.iter().zip(1..) {
-        page.row(Row::Peer(copy.peer), vec![indented(columns.line(table_width, &(copy, rank)))]);
-    }
-    if rounds.summaries.len() > 1 {
-        page.paragraph(if kind == RecordKind::Provider {
-            "rounds, oldest first: ■ has providers  · none  × failed  blank: not among the closest"
-        } else {
-            "rounds, oldest first: ■ has it  ≠ different value  · no value  × failed  blank: not among the \
-             closest"
-        });
-    }
+    write_peer_table(page, scene, rounds, best_value, &former_holders);
     page.blank_line();
+
     if !scene.hides.controls {
         page.row(Row::Query(last.query), vec![Line::raw("  Open the lookup that found these peers (Enter)")]);
     }
     if rounds.summaries.len() == 1 && !scene.ui.is_replay() && !scene.hides.controls {
         let command = scene.state.copies_command(kind, key);
         page.paragraph(&format!("Use `{command} --every 30s` to repeat this check, and `copies off` to stop."));
+    }
+}
+
+/// Explains why there is no round to show.
+fn write_without_rounds(page: &mut PageWriter, scene: &Scene, key: &Key, kind: RecordKind) {
+    let latest = scene.state.queries.iter().find(|query| query.kind == kind.query_kind() && query.key == *key);
+    if let Some(result) = latest.and_then(Query::format_result) {
+        page.paragraph(&names::render(scene, &result));
+        return;
+    }
+    page.paragraph(if scene.ui.is_replay() {
+        "This key has not been checked yet at this point in the recording."
+    } else {
+        "Finding the peers closest to the key and requesting the record from each of them."
+    });
+    if let Some(since) = format_running_round(scene, key, kind) {
+        page.paragraph(&since);
+    }
+}
+
+fn write_peer_table(
+    page: &mut PageWriter,
+    scene: &Scene,
+    rounds: &CopyRounds,
+    best_value: Option<&[u8]>,
+    former_holders: &[PeerId],
+) {
+    let columns = peer_columns(scene, rounds, best_value, former_holders, page.width);
+    let table_width = to_u16(page.width).saturating_sub(1);
+    let indented = |line: Line<'static>| std::iter::once(Span::raw(" ")).chain(line.spans).collect::<Line>();
+    page.line(indented(columns.titles(table_width, scene.theme.quiet)));
+    for (copy, rank) in rounds.latest.copies.closest.iter().zip(1..) {
+        page.row(Row::Peer(copy.peer), vec![indented(columns.line(table_width, &(copy, rank)))]);
+    }
+
+    if rounds.summaries.len() > 1 {
+        page.paragraph(if rounds.kind == RecordKind::Provider {
+            "rounds, oldest first: ■ has providers  · none  × failed  blank: not among the closest"
+        } else {
+            "rounds, oldest first: ■ has it  ≠ different value  · no value  × failed  blank: not among the \
+             closest"
+        });
     }
 }
 

@@ -84,6 +84,7 @@ pub(crate) fn write_notice(page: &mut PageWriter, scene: &Scene, number: u64) {
     let Some(notice) = scene.state.notices.get(number) else {
         return page.paragraph("This notice is too old and has been discarded.");
     };
+
     let date = scene.state.wall_clock_at(notice.at).map(|time| format!(", at {}", time_of_day::format_date_time(time)));
     page.field(
         "when",
@@ -94,11 +95,7 @@ pub(crate) fn write_notice(page: &mut PageWriter, scene: &Scene, number: u64) {
         page.field("about", &format!("query {query}, {} {target_name} (press Enter to open it)", format_kind(*kind)));
     }
     page.blank_line();
-    page.lines.extend(notice::notice_lines(
-        scene.theme,
-        &names::render_result(scene, &notice_with_hint(&notice.kind)),
-        notice.kind.tone(),
-        page.width,
-        usize::MAX,
-    ));
+
+    let message = names::render_result(scene, &notice_with_hint(&notice.kind));
+    page.lines.extend(notice::notice_lines(scene.theme, &message, notice.kind.tone(), page.width, usize::MAX));
 }

@@ -137,35 +137,43 @@ fn title(scene: &Scene, node_list: &NodeList) -> Vec<Part> {
     if let Some(target) = target.filter(|target| target.peer.is_none())
         && !scene.hides.holders
     {
-        let expired = scene.holders(Subject::new(target.kind, &target.key)).describe_expired(scene.now);
-        if are_holders_known(scene, target) {
-            // A text such as "2 of 5 copies expired" implies how many are left, so the count of holders can then be
-            // dropped sooner from a title that is too long.
-            let expendability = if expired.is_some() { 3 } else { 1 };
-            let providers = scene.providers(target.kind, &target.key);
-            let holders = counted_holders(scene, node_list, &providers);
-            let summary = if providers.all().next().is_some() {
-                format_pointers(scene, holders.len(), &providers)
-            } else {
-                format_holders(scene, node_list, target)
-            };
-            title.push(part(expendability, summary, theme.mark));
-            let outdated = demo.dissenting_holders(target.kind, &target.key, None).len();
-            if outdated > 0 {
-                title.push(part(expendability, format!("{outdated} outdated"), theme.bad));
-            }
-            let is_cut_off =
-                |index: &&NodeIndex| demo.are_partitioned(&demo.nodes[**index].peer, &scene.state.session.peer);
-            let cut_off = holders.iter().filter(is_cut_off).count();
-            if cut_off > 0 {
-                title.push(part(expendability + 1, format!("{cut_off} of them cut off"), theme.active));
-            }
-        }
-        if let Some(expired) = expired {
-            title.push(part(1, expired, theme.active));
-        }
+        push_holder_parts(&mut title, scene, node_list, target);
     }
     title
+}
+
+/// Appends how many nodes hold the target's record, and how many copies are outdated, cut off or expired.
+fn push_holder_parts(title: &mut Vec<Part>, scene: &Scene, node_list: &NodeList, target: &SortTarget) {
+    let Scene { demo, theme, .. } = *scene;
+    let expired = scene.holders(Subject::new(target.kind, &target.key)).describe_expired(scene.now);
+    if are_holders_known(scene, target) {
+        // A text such as "2 of 5 copies expired" implies how many are left, so the count of holders can then be
+        // dropped sooner from a title that is too long.
+        let expendability = if expired.is_some() { 3 } else { 1 };
+        let providers = scene.providers(target.kind, &target.key);
+        let holders = counted_holders(scene, node_list, &providers);
+        let summary = if providers.all().next().is_some() {
+            format_pointers(scene, holders.len(), &providers)
+        } else {
+            format_holders(scene, node_list, target)
+        };
+        title.push(part(expendability, summary, theme.mark));
+
+        let outdated = demo.dissenting_holders(target.kind, &target.key, None).len();
+        if outdated > 0 {
+            title.push(part(expendability, format!("{outdated} outdated"), theme.bad));
+        }
+
+        let is_cut_off =
+            |index: &&NodeIndex| demo.are_partitioned(&demo.nodes[**index].peer, &scene.state.session.peer);
+        let cut_off = holders.iter().filter(is_cut_off).count();
+        if cut_off > 0 {
+            title.push(part(expendability + 1, format!("{cut_off} of them cut off"), theme.active));
+        }
+    }
+    if let Some(expired) = expired {
+        title.push(part(1, expired, theme.active));
+    }
 }
 
 /// Returns the part of the title that says what distances are measured from.

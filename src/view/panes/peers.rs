@@ -97,15 +97,7 @@ pub(crate) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene) {
         return draw_startup_progress(canvas, inside, scene);
     }
     if state.peers.is_empty() {
-        let mut reason = why_empty(scene);
-        // With tabs, the Queries pane is not visible, so repeat its advice on starting a second node here.
-        if canvas.layout.has_tabs()
-            && let Some(command) = lone::second_node_command(scene)
-        {
-            reason = reason.text(" In another terminal, run ").command(&command).markup(" or `kadscope demo`.");
-        }
-        let used = reason.draw(canvas, inside, scene, Style::new());
-        return draw_own_address(canvas, split_top(inside, used).1, scene);
+        return draw_empty(canvas, inside, scene);
     }
 
     // Without the focus, the list returns to its top, where the connected peers are.
@@ -120,26 +112,44 @@ pub(crate) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene) {
             Searched::new(state.peers.len(), MAX_FILTERED_PEERS),
         );
     }
+
     let shown = window.rows.len();
     peer_status::legend(window.rows.iter().map(|(_, peer)| StatusLabel::for_peer(scene, &peer.id)))
         .register(canvas, area);
     let legend = legend(scene, area.width, window.rows.iter().map(|(_, peer)| *peer));
     let rows = window.rows.into_iter().map(|(row, peer)| (row, PeerRow::from(peer)));
     draw_table(canvas, inside, scene, Pane::Peers, rows.collect());
-    let (_, mut spare) = split_top(inside, to_u16(shown + 1));
-    if let Some(diagnosis) = diagnose(scene) {
-        spare = split_top(spare, 1).1;
-        let style = if state.firewall_diagnosis().is_some() { scene.theme.bad } else { Style::new() };
-        let used = diagnosis.draw(canvas, spare, scene, style);
-        spare = split_top(spare, used).1;
-    }
-    draw_own_address(canvas, spare, scene);
+    draw_below_table(canvas, split_top(inside, to_u16(shown + 1)).1, scene);
 
     let mut overflow = window.overflow;
     if frame::filter(scene, Pane::Peers).is_none() {
         overflow.hidden = Some(state.peers.len() - shown);
     }
     frame::draw_statistics(canvas, area, scene, &legend, overflow);
+}
+
+/// Explains why there are no peers, and how to reach this node.
+fn draw_empty(canvas: &mut Canvas, area: Rect, scene: &Scene) {
+    let mut reason = why_empty(scene);
+    // With tabs, the Queries pane is not visible, so repeat its advice on starting a second node here.
+    if canvas.layout.has_tabs()
+        && let Some(command) = lone::second_node_command(scene)
+    {
+        reason = reason.text(" In another terminal, run ").command(&command).markup(" or `kadscope demo`.");
+    }
+    let used = reason.draw(canvas, area, scene, Style::new());
+    draw_own_address(canvas, split_top(area, used).1, scene);
+}
+
+/// Uses the spare rows for a diagnosis, if there is one, and for this node's address.
+fn draw_below_table(canvas: &mut Canvas, mut spare: Rect, scene: &Scene) {
+    if let Some(diagnosis) = diagnose(scene) {
+        spare = split_top(spare, 1).1;
+        let style = if scene.state.firewall_diagnosis().is_some() { scene.theme.bad } else { Style::new() };
+        let used = diagnosis.draw(canvas, spare, scene, style);
+        spare = split_top(spare, used).1;
+    }
+    draw_own_address(canvas, spare, scene);
 }
 
 /// Returns the pane's legend: the counts of connected and silent peers if they do not fit in the title, and any unusual

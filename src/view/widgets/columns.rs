@@ -284,20 +284,9 @@ impl<'a, T> Columns<'a, T> {
         let theme = scene.theme;
         let placements = place(&self.specs, area.width.saturating_sub(2));
         let [pointer_area, table_area] = Layout::horizontal([Constraint::Length(1), Constraint::Fill(1)]).areas(area);
-        let aligned = |mut cell: Text<'static>, placement: &Placement| {
-            let alignment = self.specs[placement.index].alignment;
-            if placement.is_indented && alignment == Alignment::Left {
-                for line in &mut cell.lines {
-                    line.spans.insert(0, Span::raw(" "));
-                }
-            }
-            cell.alignment(alignment)
-        };
         let title = |placement: &Placement| {
-            aligned(
-                text::truncate(&self.specs[placement.index].title, placement.width.into()).into_owned().into(),
-                placement,
-            )
+            let title = text::truncate(&self.specs[placement.index].title, placement.width.into());
+            self.align(title.into_owned().into(), placement)
         };
         let header = widgets::Row::new(placements.iter().map(title)).style(theme.quiet);
 
@@ -307,7 +296,7 @@ impl<'a, T> Columns<'a, T> {
         for (row, item) in rows {
             let style = (self.style)(&item);
             let cell = |placement: &Placement| {
-                aligned(self.cells[placement.index](&item, placement.width.into(), style), placement)
+                self.align(self.cells[placement.index](&item, placement.width.into(), style), placement)
             };
             let mut cells: Vec<Text> = placements.iter().map(cell).collect();
             let height = to_u16(cells.iter().map(Text::height).max().unwrap_or(1).max(1));
@@ -331,6 +320,16 @@ impl<'a, T> Columns<'a, T> {
         let constraints =
             placements.iter().map(|placement| Constraint::Length(placement.width + u16::from(placement.is_indented)));
         canvas.render_widget(Table::new(table_rows, constraints).column_spacing(1).header(header), table_area);
+    }
+
+    fn align(&self, mut cell: Text<'static>, placement: &Placement) -> Text<'static> {
+        let alignment = self.specs[placement.index].alignment;
+        if placement.is_indented && alignment == Alignment::Left {
+            for line in &mut cell.lines {
+                line.spans.insert(0, Span::raw(" "));
+            }
+        }
+        cell.alignment(alignment)
     }
 }
 

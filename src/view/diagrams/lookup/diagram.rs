@@ -144,9 +144,7 @@ impl<'a> Diagram<'a> {
             Some(ids) if !guess.is_some_and(Guess::is_incomplete) => hashes::equation_groups(ids),
             _ => hashes::needed_groups(positions.collect()),
         };
-        let choices = guess.iter().flat_map(|guess| &guess.choices).map(Position::from_peer);
-        let decided_bit = guess.and_then(Guess::decision).map(|decision| decision.bit);
-        let wanted_bits = decided_bit.into_iter().chain(hashes::deciding_bits(choices.collect()));
+
         let widest = |words: fn(&Status) -> &str| {
             let statuses = shown().map(|row| &row.status).chain(&rows.own_status);
             statuses.map(words).map(text::width).fold(MIN_RESULT_WIDTH, usize::max)
@@ -170,6 +168,7 @@ impl<'a> Diagram<'a> {
             has_chains: state.session.disjoint_paths && hops > 1,
             has_times: query.requests > 0 && !scene.hides.extras,
         };
+
         let mut layout = Layout::diagram(needs, size.width.into());
         let ranks = || shown().filter_map(|row| row.rank);
         if titles == Titles::Shown && rows.divider.is_none() && ranks().max() > Some(ranks().count()) {
@@ -179,6 +178,9 @@ impl<'a> Diagram<'a> {
             layout = layout.into_timeline(size.width.into());
         }
 
+        let choices = guess.iter().flat_map(|guess| &guess.choices).map(Position::from_peer);
+        let decided_bit = guess.and_then(Guess::decision).map(|decision| decision.bit);
+        let wanted_bits = decided_bit.into_iter().chain(hashes::deciding_bits(choices.collect()));
         let hashes = Hashes::new(layout.hash.len() / GROUP_WIDTH, wanted_bits, state.id_bits);
         let lookalikes = shown().filter(|row| hashes.hides_distance(&row.distance)).count();
         Self {
@@ -234,19 +236,7 @@ impl<'a> Diagram<'a> {
         let mut pen = Pen { canvas, line };
 
         pen.right(&layout.rank, "rank", style);
-        let has_short_ids = self.scene.state.short_ids().is_some();
-        let hash_titles = match sort.is_ascending(LookupColumn::Distance) {
-            _ if self.guess.is_some_and(Guess::is_incomplete) => [if has_short_ids { "ID" } else { "hash" }; 2],
-            _ if has_short_ids => ["ID ⊕ key", "ID  dist."],
-            Some(false) => ["hash (↓ closer)", "hash ↓"],
-            Some(true) => ["hash (↑ closer)", "hash ↑"],
-            None => ["hash"; 2],
-        };
-        // Use the short title if the hash column is narrow, or if a tree without names follows, because that tree's
-        // title starts right after the hash column.
-        let precedes_unnamed_tree = !has_short_ids && layout.tree.is_some_and(|tree| !tree.has_names());
-        let is_narrow = layout.hash.len() / GROUP_WIDTH <= hashes::MIN_GROUPS || precedes_unnamed_tree;
-        pen.left(&layout.hash, hash_titles[usize::from(is_narrow)], style);
+        pen.left(&layout.hash, self.hash_title(), style);
         pen.left(&layout.name, "  peer", style);
         for (x, title) in layout.tree.iter().flat_map(|tree| tree.titles()) {
             pen.print(x, &[Span::styled(title, style)]);
@@ -262,6 +252,23 @@ impl<'a> Diagram<'a> {
             LookupColumn::Duration => &sorted_title(sort, LookupColumn::Duration, "by time"),
         };
         pen.left(&layout.result, order, style);
+    }
+
+    fn hash_title(&self) -> &'static str {
+        let Self { layout, scene, .. } = self;
+        let has_short_ids = scene.state.short_ids().is_some();
+        let [long, short] = match scene.ui.lookup_sort().is_ascending(LookupColumn::Distance) {
+            _ if self.guess.is_some_and(Guess::is_incomplete) => [if has_short_ids { "ID" } else { "hash" }; 2],
+            _ if has_short_ids => ["ID ⊕ key", "ID  dist."],
+            Some(false) => ["hash (↓ closer)", "hash ↓"],
+            Some(true) => ["hash (↑ closer)", "hash ↑"],
+            None => ["hash"; 2],
+        };
+        // Use the short title if the hash column is narrow, or if a tree without names follows, because that tree's
+        // title starts right after the hash column.
+        let precedes_unnamed_tree = !has_short_ids && layout.tree.is_some_and(|tree| !tree.has_names());
+        let is_narrow = layout.hash.len() / GROUP_WIDTH <= hashes::MIN_GROUPS || precedes_unnamed_tree;
+        if is_narrow { short } else { long }
     }
 
     /// Draws one of the lines below the titles.
@@ -476,15 +483,7 @@ impl<'a> Diagram<'a> {
             legend.push_either("╰─", theme.accent, ["path of referrals (not forwarded)", "path of referrals"]);
         }
         if layout.bar_width() > 0 {
-            let rows = self.entries.iter().filter_map(Entry::row);
-            let bars = rows.filter_map(|row| Some(self.bars.spans(row.peer?, &row.status, layout.bar_width())));
-            let spans: Vec<Span> = bars.flatten().collect();
-            let parts = [("─", theme.quiet, "connecting"), ("━", theme.good, "request"), ("═", theme.mark, "storing")];
-            for (glyph, style, meaning) in parts {
-                if spans.iter().any(|span| span.content.starts_with(glyph)) {
-                    legend.push(glyph, style, meaning);
-                }
-            }
+            self.explain_bars(&mut legend);
         }
         if !layout.hash.is_empty() && !self.guess.is_some_and(Guess::is_incomplete) {
             legend.push_either("bold", theme.strong, ["bits match the key", "bits match"]);
@@ -493,5 +492,19 @@ impl<'a> Diagram<'a> {
             legend.push("°", Style::new(), "demo only");
         }
         legend
+    }
+
+    /// Adds an entry for each kind of bar that is drawn.
+    fn explain_bars(&self, legend: &mut Legend) {
+        let theme = self.scene.theme;
+        let rows = self.entries.iter().filter_map(Entry::row);
+        let bars = rows.filter_map(|row| Some(self.bars.spans(row.peer?, &row.status, self.layout.bar_width())));
+        let spans: Vec<Span> = bars.flatten().collect();
+        let parts = [("─", theme.quiet, "connecting"), ("━", theme.good, "request"), ("═", theme.mark, "storing")];
+        for (glyph, style, meaning) in parts {
+            if spans.iter().any(|span| span.content.starts_with(glyph)) {
+                legend.push(glyph, style, meaning);
+            }
+        }
     }
 }

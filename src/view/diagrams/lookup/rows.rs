@@ -109,6 +109,7 @@ impl<'a> Rows<'a> {
         }
         let distance_to = |peer: &PeerId| scene.state.peers.position(peer).distance(&lookup.target);
         peers.extend(records.into_iter().map(|(id, status)| PeerRow::unknown(id, distance_to(&id), status)));
+
         let has_running_chains = scene.state.session.disjoint_paths && query.finished.is_none();
         let chain_ends = if has_running_chains { chain_ends(lookup) } else { Vec::new() };
         for row in &mut peers {
@@ -134,14 +135,11 @@ impl<'a> Rows<'a> {
         rows.mark_causes(scene, query, lookup);
         rows.add_missed_nodes(scene, query, distance_to, boundary);
         if !Self::lists_all_peers(scene) {
-            rows.peers.retain(|row| row.importance >= Importance::Cause || row.status.mark != Mark::NotNeeded);
-            rows.peers.retain(|row| query.finished.is_none() || row.importance != Importance::Unqueried);
-            for row in rows.peers.iter_mut().filter(|row| row.importance == Importance::Unqueried) {
-                row.importance = Importance::Idle;
-            }
+            rows.hide_unneeded_peers(query);
         }
         rows.sort(scene, query, lookup);
         rows.mark_providers(scene, query);
+
         let unranked = || rows.peers.iter().filter(|row| row.is_below_divider && row.rank.is_none());
         rows.needs_long_label = unranked().next().is_some();
         rows.failure_count = unranked().filter(|row| row.was_queried()).count();
@@ -161,6 +159,15 @@ impl<'a> Rows<'a> {
     /// network, they would only distract, so only the query's page lists them.
     fn lists_all_peers(scene: &Scene) -> bool {
         scene.ui.top_page().is_some() || scene.small_network_size().is_some() || scene.demo.ids.is_some()
+    }
+
+    /// Removes the peers that the lookup did not need. While the query runs, unqueried peers stay as idle rows.
+    fn hide_unneeded_peers(&mut self, query: &Query) {
+        self.peers.retain(|row| row.importance >= Importance::Cause || row.status.mark != Mark::NotNeeded);
+        self.peers.retain(|row| query.finished.is_none() || row.importance != Importance::Unqueried);
+        for row in self.peers.iter_mut().filter(|row| row.importance == Importance::Unqueried) {
+            row.importance = Importance::Idle;
+        }
     }
 
     fn find(&mut self, peer: &PeerId) -> Option<&mut PeerRow<'a>> {
@@ -368,8 +375,14 @@ fn closest_peers(scene: &Scene, lookup: &Lookup, is_search_over: bool) -> Vec<Di
 /// Returns the closest peer that has responded in each chain of referrals.
 fn chain_ends(lookup: &Lookup) -> Vec<PeerId> {
     let mut starts: HashSet<PeerId> = HashSet::new();
-    let responders = lookup.peers.values().filter(|peer| peer.stage == PeerStage::Responded);
-    responders.filter(|peer| starts.insert(referral_path(lookup, peer)[0].id)).map(|peer| peer.id).collect()
+    let mut ends = Vec::new();
+    for peer in lookup.peers.values().filter(|peer| peer.stage == PeerStage::Responded) {
+        let is_new_chain = starts.insert(referral_path(lookup, peer)[0].id);
+        if is_new_chain {
+            ends.push(peer.id);
+        }
+    }
+    ends
 }
 
 fn divider_labels(count: usize, is_search_over: bool) -> [String; 2] {

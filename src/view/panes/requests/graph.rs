@@ -66,19 +66,21 @@ pub(super) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene) {
         &[(|sample| sample.sent, theme.good), (|sample| sample.failed, theme.bad)],
     );
 
-    let note = |canvas: &mut Canvas, area: Rect, direction: &str| {
-        let (row, _) = split_top(split_top(area, area.height / 2).1, 1);
-        let text = format!("no {direction} requests in the last {period}");
-        let row = Rect { x: row.x + AXIS_WIDTH, width: row.width.saturating_sub(AXIS_WIDTH), ..row };
-        canvas.render_widget(Line::styled(text, theme.quiet).centered(), row);
-    };
     if peak(|sample| sample.received) == 0 {
-        note(canvas, upper, "incoming");
+        draw_idle_note(canvas, upper, scene, "incoming", &period);
     }
     if peak(|sample| sample.sent.max(sample.failed)) == 0 {
-        note(canvas, lower, "outgoing");
+        draw_idle_note(canvas, lower, scene, "outgoing", &period);
     }
     frame::draw_statistics(canvas, area, scene, &legend(scene, &samples), Overflow::default());
+}
+
+/// Writes a note in the middle of a half of the graph that has no requests.
+fn draw_idle_note(canvas: &mut Canvas, area: Rect, scene: &Scene, direction: &str, period: &str) {
+    let (row, _) = split_top(split_top(area, area.height / 2).1, 1);
+    let text = format!("no {direction} requests in the last {period}");
+    let row = Rect { x: row.x + AXIS_WIDTH, width: row.width.saturating_sub(AXIS_WIDTH), ..row };
+    canvas.render_widget(Line::styled(text, scene.theme.quiet).centered(), row);
 }
 
 /// Returns one sample per second, oldest first.

@@ -1,6 +1,6 @@
 //! Draws the words around the tree: the heading, the brackets below the columns, and the route.
 
-use std::ops::Range;
+use std::ops::{Range, RangeInclusive};
 
 use ratatui::{
     style::Style,
@@ -143,26 +143,31 @@ fn draw_buckets(drawing: &mut Drawing, grid: &Grid, y: usize) {
             continue;
         }
 
-        let (noun, number) = if cpls.start() == cpls.end() {
-            ("bucket", format!("#{}", cpls.start()))
-        } else {
-            ("buckets", format!("#{}–{}", cpls.start(), cpls.end()))
-        };
-        let long = match tree.short_ids() {
-            Some(ids) if cpls.start() == cpls.end() => {
-                format!("{number}: {}", bits::format_bucket_distances(ids, *cpls.start()))
-            }
-            _ => format!("{noun} {number}"),
-        };
-        let wordings = [long, number.clone()];
-        let label = match wordings.iter().find(|label| text::width(label) + BRACKET_MARGIN <= cells.len()) {
-            Some(label) => format_bracket(label, cells.len()),
-            None => text::truncate(&number, cells.len()).into_owned(),
-        };
+        let label = format_bucket_label(grid, &cpls, cells.len());
         let is_selected = tree.selected_level.is_some_and(|cpl| cpls.contains(&cpl));
         let x = cells.start + (cells.len() - text::width(&label)) / 2;
         drawing.put(x, y, Span::styled(label, if is_selected { theme.selected } else { theme.accent }));
         drawing.on_click_behind(cells, top..y + 1, tree.levels[usize::from(*cpls.start())].on_branch_click);
+    }
+}
+
+/// Returns the longest label for the buckets `cpls` that fits into `width` cells.
+fn format_bucket_label(grid: &Grid, cpls: &RangeInclusive<u16>, width: usize) -> String {
+    let (noun, number) = if cpls.start() == cpls.end() {
+        ("bucket", format!("#{}", cpls.start()))
+    } else {
+        ("buckets", format!("#{}–{}", cpls.start(), cpls.end()))
+    };
+    let long = match grid.tree.short_ids() {
+        Some(ids) if cpls.start() == cpls.end() => {
+            format!("{number}: {}", bits::format_bucket_distances(ids, *cpls.start()))
+        }
+        _ => format!("{noun} {number}"),
+    };
+    let wordings = [long, number.clone()];
+    match wordings.iter().find(|label| text::width(label) + BRACKET_MARGIN <= width) {
+        Some(label) => format_bracket(label, width),
+        None => text::truncate(&number, width).into_owned(),
     }
 }
 
