@@ -233,6 +233,7 @@ pub async fn replay(mut settings: Settings, source: EventSource) -> Result<ExitR
     };
     let mut open = OpenCommands::default();
     let mut loop_result = run_in_terminal(&mut settings, None, feed, &mut open, shutdown).await;
+
     if matches!(loop_result, Ok(ExitReason::Done))
         && let Some(node) = &remote
         && let Err(error) = open.deliver_writes(node, &observed.current()).await

@@ -526,6 +526,7 @@ impl Arguments {
         if self.lists_networks() {
             return ready(Task::Print(networks::format_list(&self.config_file.networks)));
         }
+
         let cli_theme = self.theme.as_deref().and_then(|name| self.config_file.themes.get(name));
         let settings = app::Settings {
             theme: cli_theme.or(self.config_file.theme),
@@ -534,6 +535,7 @@ impl Arguments {
             is_presentation: self.present,
             is_ascii: self.ascii,
         };
+
         let Self { options, mut demo, raw_args: rerun_args, .. } = self;
         let session = |command, network, front_end| {
             Plan::Session(Box::new(SessionPlan { command, options: options.clone(), network, front_end }))

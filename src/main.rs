@@ -65,6 +65,7 @@ fn run() -> Result<ExitReason, Error> {
     if arguments.needs_terminal() && !is_piped {
         terminal::ensure_interactive()?;
     }
+
     open_files::raise_limit();
     if let Some(warning) = arguments.config_warning() {
         print_message(&warning);

@@ -44,6 +44,7 @@ impl Download {
         if self.session_start.is_some() && self.session_start != state.session.started {
             return not_saved("the node was restarted");
         }
+
         let NoticeKind::QueryFinished { query, .. } = CommandOutcome::find(state, command_id)?.notice else {
             return not_saved("the lookup did not start or finish");
         };

@@ -102,6 +102,7 @@ impl Navigation {
         if self.tabs == Tabs::Automatic && is_tab && !is_return {
             self.tabs = Tabs::Chosen;
         }
+
         if self.pane != pane {
             self.filter.clear();
             self.clicked_line = None;
@@ -112,6 +113,7 @@ impl Navigation {
             let focus = if self.pages.is_empty() { self.focus } else { self.focus_before_page };
             self.focus_before_full_screen = if focus.is_at_prompt() { Focus::Prompt } else { Focus::Pane };
         }
+
         self.pane = pane;
         self.pages.clear();
         self.focus = Focus::Pane;

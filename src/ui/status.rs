@@ -127,6 +127,7 @@ impl Ui {
         let dropped = self.writes_to_drop();
         let kept = self.status.writes.total() - dropped;
         let unsent = if self.is_live() && !self.saves_records { state.unsent_records.len() } else { 0 };
+
         let mut effects = Vec::new();
         if kept > 0 && self.status.writes.are_paused {
             effects.push(format!("leave {}, which peers may still get", pluralize(kept, "paused write")));

@@ -506,6 +506,7 @@ impl Script {
              or keep exploring this one.{advice}",
             self.kind()
         );
+
         self.substitute_cue = Some(Cue { kind: CueKind::End, spotlight: Some(Spotlight::All), ..Cue::slide(&caption) });
         self.phase = Phase::Derailed;
         self.cooldown_until = Some(now.after(NEXT_LESSON_COOLDOWN));

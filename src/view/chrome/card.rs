@@ -273,6 +273,7 @@ fn banner(scene: &Scene, script: &Script, place: &str) -> Line<'static> {
         None if script.is_at_end() => "finished".to_owned(),
         None => "paused".to_owned(),
     };
+
     let headline = format!("{} {status}. ", uppercase_first(script.kind()));
     let mut line = Line::from(vec![Span::styled(headline, theme.strong), Span::styled("Press ", theme.quiet)]);
     for (key, action) in keys {

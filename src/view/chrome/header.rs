@@ -151,6 +151,7 @@ fn facts(scene: &Scene, width: usize, address: Option<String>) -> Vec<Part> {
         let digits: String = fingerprint.chars().take(FINGERPRINT_DIGITS).collect();
         facts.push(quiet(1, format!("swarm key {}", text::escape(&digits))));
     }
+
     // An external program that is observed through the tap does not report its network or its parameters.
     if session.program.is_none() {
         facts.extend(address.map(|address| quiet(1, address)));
@@ -167,6 +168,7 @@ fn facts(scene: &Scene, width: usize, address: Option<String>) -> Vec<Part> {
         }
         facts.push(quiet(3, format!("α {}", session.alpha)));
     }
+
     // Point out that an external program has no external address, because its provider records then contain no address.
     if state.program.external_addresses.as_ref().is_some_and(Vec::is_empty) {
         facts.push(quiet(3, "no external address".to_owned()));

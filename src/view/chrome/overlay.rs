@@ -103,6 +103,7 @@ impl Overlay {
         for area in self.background {
             canvas.dim(area, scene.theme);
         }
+
         canvas.render_widget(Clear, self.area);
         let title = vec![part(0, self.explanation.title, scene.theme.strong)];
         let inside = frame::draw_frame(canvas, self.area, scene, Emphasis::Focused, title);

@@ -56,6 +56,7 @@ fn write_command(page: &mut PageWriter, scene: &Scene, spec: &CommandSpec) {
     }
     page.paragraph(&describe_command(spec));
     page.blank_line();
+
     for entry in glossary::exact_matches(spec.name) {
         page.field(entry.term, &expand_page_references(entry.definition));
     }

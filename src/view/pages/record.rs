@@ -79,6 +79,7 @@ fn write_history(page: &mut PageWriter, scene: &Scene, record: &RecordEntry) {
     let transfers = transfers.map(|(at, transfer)| (Some(*at), transfer.describe(|peer| names::full(scene, peer))));
     let mut entries: Vec<_> = arrivals.chain(transfers).collect();
     entries.sort_by_key(|(at, _)| Reverse(*at));
+
     for (at, description) in entries {
         page.field(&at.map_or("earlier, time unknown".to_owned(), text::format_session_time), &description);
     }

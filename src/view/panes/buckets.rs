@@ -121,6 +121,7 @@ fn legend(scene: &Scene, skipped: usize, has_own_row: bool) -> Legend {
     if state.buckets.entry_count() == 0 || scene.hides.peer_counts {
         return legend;
     }
+
     if skipped > 0 {
         legend.push_either(
             GAP_MARK,
@@ -128,11 +129,13 @@ fn legend(scene: &Scene, skipped: usize, has_own_row: bool) -> Legend {
             [&format!("{skipped} empty not shown"), &format!("{skipped} empty")],
         );
     }
+
     let mut entries: Vec<_> = state.buckets.iter().flat_map(|bucket| &bucket.entries).collect();
     entries.sort_by_cached_key(|entry| peer_status::status(scene, &entry.peer));
     for label in entries.iter().map(|entry| peer_status::StatusLabel::for_peer(scene, &entry.peer)) {
         legend.push(label.glyph, label.style, label.word);
     }
+
     if key_bucket(scene).is_some_and(|cpl| cpl < state.bucket_count() || has_own_row) {
         legend.push("◆", theme.mark, "key");
     }

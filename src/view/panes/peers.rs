@@ -205,6 +205,7 @@ fn title(scene: &Scene) -> Vec<Part> {
     if state.firewall_diagnosis().is_some() {
         title.push(part(0, "firewall?", theme.bad));
     }
+
     let counts = [(peers.responsive_count(), "connected", theme.good), (peers.silent_count(), "silent", theme.active)];
     let counts = counts.into_iter().filter(|(count, ..)| *count > 0);
     let counts: Vec<Part> = counts.map(|(count, word, style)| part(0, format!("{count} {word}"), style)).collect();
@@ -213,6 +214,7 @@ fn title(scene: &Scene) -> Vec<Part> {
         let spans = line::fit(counts, &Span::styled(" · ", theme.quiet), u16::MAX.into()).spans;
         title.push(Part { expendability: CONNECTED_EXPENDABILITY, spans });
     }
+
     if listed_count(scene) < peers.len() {
         title.push(part(1, format!("first {MAX_FILTERED_PEERS} sorted"), theme.active));
     }

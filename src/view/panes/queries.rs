@@ -122,6 +122,7 @@ pub(crate) fn draw_contents(canvas: &mut Canvas, area: Rect, scene: &Scene) -> (
     if has_charts {
         pulse::draw(canvas, charts, scene);
     }
+
     if shows_table(scene) {
         let legend = Legend::default().with(";", scene.theme.strong_accent, "diagram");
         return (legend, table::draw(canvas, area, scene));
@@ -140,6 +141,7 @@ pub(crate) fn draw_contents(canvas: &mut Canvas, area: Rect, scene: &Scene) -> (
         let rest = draw_lists(canvas, area, scene, None, &ListHeights::new(scene, area, None, puts_peers_first));
         return (idle::draw(canvas, rest, scene), Overflow::default());
     };
+
     let (top, map_area) = split_top(area, lookup_map::lookup_height(scene, area, canvas.frame.area()));
     if map_area.is_empty() && compact::fits(scene, area, canvas.frame.area(), query) {
         return (compact::draw(canvas, area, scene, query), Overflow::default());

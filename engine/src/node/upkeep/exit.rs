@@ -55,12 +55,14 @@ impl Upkeep {
         let Some((entry, held)) = self.schedule.get_mut(&RecordName::value(key.clone())).zip(node.held(key)) else {
             return;
         };
+
         let closest = exit.neighborhood.closest(&entry.position);
         let is_witnessed = closest.iter().any(|peer| entry.is_witnessed_by(peer, &self.peers));
         let is_expiring = !can_be_sent(&held, now) && entry.unsent.is_none() && !entry.is_renewal_due(now);
         if !is_witnessed && !is_expiring {
             exit.unconfirmed.insert(key.clone());
         }
+
         for peer in closest {
             if self.peers.kind(&peer) == PeerKind::Versioned {
                 self.queue(peer).push(key.clone(), Detail::Summary);

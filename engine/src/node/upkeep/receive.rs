@@ -142,6 +142,7 @@ impl Upkeep {
         if offer.ttl.is_zero() {
             return Some(Reply::Declines);
         }
+
         let expires = now + offer.ttl.min(self.settings.record_ttl);
         let offered =
             HeldValue { stamp: offer.stamp, publisher: offer.publisher, expires, role: Role::Replica { sender } };
@@ -174,6 +175,7 @@ impl Upkeep {
         if !is_wanted {
             return None;
         }
+
         let Some(value) = offer.value else { return Some(self.request_once(key, offer.stamp, now)) };
         self.adopt(key, value, offered, node, now);
         None

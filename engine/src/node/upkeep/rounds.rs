@@ -120,6 +120,7 @@ impl Upkeep {
         let (Some(entry), Some(held)) = (self.schedule.get_current(&job.record, job.generation), node.held(key)) else {
             return ControlFlow::Continue(());
         };
+
         let wall_clock = node.wall_clock();
         let expiry_of = |copy: &FoundCopy| {
             if self.peers.kind(&copy.holder) != PeerKind::OlderKadscope {
@@ -129,6 +130,7 @@ impl Upkeep {
             wall_clock.checked_add(expires.saturating_duration_since(now))
         };
         let comparison = Comparison { held, entry, found: &result.copies, expiry_of: &expiry_of };
+
         match comparison.decide() {
             Repair::Keep => job.waiting_peers.extend(comparison.stale_holders()),
             Repair::Undecided => return ControlFlow::Break(()),

@@ -433,6 +433,7 @@ impl<'a> Diagram<'a> {
         let with_failures = self.rows.format_failures().map(|failures| format!("{long}, {failures}"));
         let fits = |label: &&String| label.len() < path_columns.start || fits_right(label);
         let long = with_failures.as_ref().filter(fits).unwrap_or(long);
+
         if long.len() < path_columns.start {
             print(0, format!("{long} "));
         } else if fits_right(long) {
@@ -455,6 +456,7 @@ impl<'a> Diagram<'a> {
             _ if query.target_peer.is_some() => names::render(scene, &query.format_target()),
             _ => names::quoted_key(scene, &query.key, MAX_KEY_CHARS),
         };
+
         let badge = " ◆ key ";
         let room = usize::from(pen.line.width).saturating_sub(layout.hash.end + text::width(badge) + 1);
         let description = match scene.state.short_ids() {
@@ -462,6 +464,7 @@ impl<'a> Diagram<'a> {
             _ if text::width(&name) + "hash of ".len() <= room => format!("hash of {name}"),
             _ => name,
         };
+
         let spans = [
             Span::styled(badge, scene.theme.badge.patch(scene.theme.mark)),
             Span::styled(format!(" {}", text::escape_key(&description, room)), scene.theme.mark),

@@ -373,6 +373,7 @@ fn explain(scene: &Scene, query: &Query, lookup: &Lookup) -> String {
         let moment = if state.session.is_demo() { "this node was selected" } else { "kadscope attached" };
         return format!("The query began before {moment}, so its first requests are unknown.");
     }
+
     if let Some(purpose) = query.explain_purpose()
         && query.finished.is_some()
     {
@@ -389,6 +390,7 @@ fn explain(scene: &Scene, query: &Query, lookup: &Lookup) -> String {
         }
         return cause::explain_refusals(scene, query, lookup).unwrap_or_else(|| explain_end(query, lookup, end));
     }
+
     if query.store_requests > 0 {
         let recipients = recipients_phrase(scene, query, lookup, query.store_requests as usize);
         return if query.kind.is_provide() {
@@ -565,6 +567,7 @@ fn explain_referral(scene: &Scene, lookup: &Lookup, next: &[PeerId]) -> Option<S
     let is_referral = |peer: &PeerId| lookup.peer(peer).is_some_and(|peer| peer.referrer == Some(referrer));
     let referrals: Vec<PeerId> = next.iter().copied().filter(is_referral).collect();
     let closer_referrals: Vec<PeerId> = closer.iter().map(|peer| peer.id).filter(is_referral).collect();
+
     let verb = inflect(closer_referrals.len(), "is", "are");
     let comparison = if closer_referrals.len() == referrals.len() {
         format!("which {verb} closer to the key")

@@ -226,6 +226,7 @@ impl<'a> Rows<'a> {
                     | Mark::TooSlow
             )
         };
+
         let rows = self.peers.iter_mut().filter(|row| providers.is_active(&row.id) && is_uneventful(row.status.mark));
         for (index, row) in rows.enumerate() {
             row.status = status(&row.id);
@@ -403,6 +404,7 @@ fn path_to_result(scene: &Scene, query: &Query, lookup: &Lookup, records: &HashM
     if scene.hides.next_step && query.finished.is_none() {
         return Vec::new();
     }
+
     let next = next_peers(scene, query);
     let selected = match scene.ui.selected_page_row() {
         Some(Row::Peer(peer)) => lookup.peer(&peer),
@@ -414,6 +416,7 @@ fn path_to_result(scene: &Scene, query: &Query, lookup: &Lookup, records: &HashM
             .is_some_and(|status| matches!(status.mark, Mark::Holder | Mark::Sent | Mark::FormerHolder | Mark::Lost))
     };
     let responder = closest_responder(lookup).map(|peer| peer.id);
+
     let end = selected
         .or_else(|| lookup.peers.values().find(had_record))
         .or_else(|| lookup.peers.values().find(|peer| Some(peer.id) == responder || next.contains(&peer.id)));

@@ -94,6 +94,7 @@ fn failures(scene: &Scene, query: &Query) -> Line<'static> {
     for peer in query.lookups.iter().flat_map(|lookup| lookup.silent_peers(scene.now)) {
         by_cause.entry(Failure::TimedOut.to_string()).or_default().push(peer.id);
     }
+
     let mut parts: Vec<String> = by_cause
         .iter()
         .map(|(cause, peers)| format!("{cause}: {}", names::format_list(scene, peers, MAX_NAMED)))

@@ -161,6 +161,7 @@ fn write_records(page: &mut PageWriter, scene: &Scene, query: &Query) {
         let name = |holder: &Option<PeerId>| holder.map_or("this node".to_owned(), |peer| names::full(scene, &peer));
         page.field("held by", &holders.iter().map(name).collect::<Vec<_>>().join(", "));
     }
+
     let providers: Vec<PeerId> = query.ranked_providers(scene.state).into_iter().map(|(_, peer)| peer).collect();
     if !providers.is_empty() {
         page.field("providers", &format_peers(scene, providers.iter(), query.dropped_providers));
@@ -173,6 +174,7 @@ fn write_records(page: &mut PageWriter, scene: &Scene, query: &Query) {
         let providers = pluralize(query.providers_without_address as usize, "provider");
         page.field("not counted", &format!("{providers} that kad could not query (no address)"));
     }
+
     if query.store_requests > 0 {
         page.field("stored on", &format_peers(scene, query.confirmed_stores(), 0));
     }
