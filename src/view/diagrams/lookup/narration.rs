@@ -84,7 +84,8 @@ fn result_and_reason(scene: &Scene, query: &Query, lookup: &Lookup) -> Vec<Span<
     headline.map(|headline| Span::styled(headline, style)).into_iter().chain([explanation]).collect()
 }
 
-/// Marks a headline as history if it no longer holds. One that says which demo nodes have stopped needs no mark for them.
+/// Marks a headline as history if it no longer holds. One that says which demo nodes have stopped needs no mark for
+/// them.
 fn with_tense(scene: &Scene, query: &Query, mut headline: String) -> String {
     let mut stopped = named_peers(scene, query);
     let counts_stopped = is_successful(query) && !stopped.iter().any(|peer| query.is_attacker(peer));

@@ -61,7 +61,8 @@ impl<'a> KeyMap<'a> {
         Self { scene, target, query, role: Role::Standalone }
     }
 
-    /// Creates a map of a record's copies. Outside the tour, a finished lookup is left out, so that the copies stand out.
+    /// Creates a map of a record's copies. Outside the tour, a finished lookup is left out, so that the copies stand
+    /// out.
     pub(crate) fn for_copies(scene: &'a Scene<'a>, target: SortTarget) -> Self {
         if scene.ui.is_in_tour() {
             let query = scene.state.queries.iter().find(|query| query.kind == Kind::Put && query.key == target.key);

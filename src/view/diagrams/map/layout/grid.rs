@@ -46,8 +46,8 @@ const MAX_SHORT_PILE: usize = 24;
 const SPARE_ROWS_PER_LABEL: usize = 4;
 /// The minimum number of hash bits to show below a leaf. Fewer would not look like the start of a hash.
 const MIN_SHOWN_BITS: usize = 4;
-/// The rows to reserve for the lines of a lookup's hops, whose number is not known in advance. Three suffice among a few
-/// hundred nodes, and a tall map gives them one in `ROWS_PER_HOP` of its rows.
+/// The rows to reserve for the lines of a lookup's hops, whose number is not known in advance. Three suffice among a
+/// few hundred nodes, and a tall map gives them one in `ROWS_PER_HOP` of its rows.
 const MIN_HOP_ROWS: usize = 3;
 const ROWS_PER_HOP: usize = 5;
 /// The number of a hop must be a single digit.

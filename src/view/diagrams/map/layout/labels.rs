@@ -62,8 +62,8 @@ fn format_bracket(label: &str, width: usize) -> String {
 }
 
 /// Returns how many rows a pile may use below the ground. In a map around a key, this includes the row reserved for the
-/// bracket, unless the bracket or its label is in the way. In a preview, this node's pile may use all remaining rows, for
-/// the many peers of the routing table that it contains.
+/// bracket, unless the bracket or its label is in the way. In a preview, this node's pile may use all remaining rows,
+/// for the many peers of the routing table that it contains.
 pub(super) fn rows_below_ground(grid: &Grid, index: usize, bracket: Option<&PlannedBracket>) -> usize {
     let span = &grid.spans[index];
     let is_beside = |bracket: &PlannedBracket| span.end < bracket.x || bracket.cells().end < span.start;
