@@ -122,7 +122,8 @@ pub async fn start(mut config: Config) -> Result<Ending, Error> {
         session::Config::Demo(demo) => demo.latency_warning(),
         session::Config::Node(_) => None,
     };
-    // A script that is played gives up on a query that does not start at once.
+    // A script that is played gives up on a query that does not start at once, so queries wait for the first peers only
+    // if there is no script.
     let readiness = if script.is_none() { Readiness::for_explorer(&mut config.session) } else { None };
 
     // The recording starts first, so that its errors are printed before the screen opens.
@@ -221,7 +222,8 @@ pub async fn replay(mut settings: Settings, source: EventSource) -> Result<ExitR
     };
 
     let remote = controls.remote().cloned();
-    // The player runs for as long as it has controls, and `get --output` needs it after the screen has closed.
+    // The player runs for as long as it has controls, and `get --output` needs it after the screen has closed. This
+    // clone keeps it running.
     let spare_controls = controls.clone();
     let feed = Feed {
         observed: observed.clone(),

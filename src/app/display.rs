@@ -104,7 +104,7 @@ impl DisplayState {
     }
 
     /// Stores the script's step before an action that may leave it. When a step first appears, the effects of the
-    /// previous command are often still on their way.
+    /// previous command are often still on their way, so storing it then would be too early.
     fn store_step(&mut self, ui: &Ui, action: &Action, now: Timestamp) {
         let may_leave_step = match action {
             Action::Tick => ui.script().and_then(|script| script.remaining_wait(now)) == Some(Duration::ZERO),
@@ -137,7 +137,7 @@ impl DisplayState {
                 self.review.go_forward(self.present_step(ui));
             }
             Action::ExplainMouse | Action::Scroll(..) => {}
-            // These were aimed at a screen that the present no longer has.
+            // These were aimed at a screen that the present no longer has, so they only end the review.
             Action::Back | Action::Click(_) | Action::EditScriptLine => {
                 self.review.return_to_present();
             }

@@ -1,7 +1,7 @@
 //! The explorer's event loop, which waits for input or a change of state, updates the UI, and draws.
 //!
-//! A `watch` guard is held for at most one frame or one key press, and never across an `.await`. Never take two guards of
-//! the same channel: the second read deadlocks if a writer is waiting. The headless runner follows the same rules.
+//! A `watch` guard is held for at most one frame or one key press, and never across an `.await`. Never take two guards
+//! of the same channel: the second read deadlocks if a writer is waiting. The headless runner follows the same rules.
 
 use std::{future::Future, io, mem, path::Path, pin::pin, time::Duration};
 
@@ -170,7 +170,7 @@ impl<S: Screen> App<'_, S> {
     fn on_frame(&mut self) -> io::Result<()> {
         let is_recording = self.backend.is_recording();
         if is_recording && !self.ui.is_recording() {
-            // A recording that has just started needs the current caption too.
+            // A recording that has just started needs the current caption too, so have it emitted again.
             self.recorded_caption = Caption::default();
         }
         self.apply(AppAction::SetRecording { is_recording });
@@ -181,7 +181,7 @@ impl<S: Screen> App<'_, S> {
         }
 
         if mem::take(&mut self.was_resized) {
-            // A window that was briefly smaller has lost part of its content.
+            // A window that was briefly smaller has lost part of its content, so redraw everything.
             self.screen.clear()?;
         }
         self.display.draw(self.screen, self.ui)?;
@@ -260,7 +260,8 @@ impl<S: Screen> App<'_, S> {
         }
 
         for event in keymap::split_escape_prefix(event, self.ui) {
-            // Nothing tells a program that its terminal was wiped, as by Cmd-K, but people then press Enter.
+            // Nothing tells a program that its terminal was wiped, as by Cmd-K, but people then press Enter. So Enter
+            // rewrites every cell.
             if event.as_key_press_event().is_some_and(|key| key.code == KeyCode::Enter) {
                 self.screen.rewrite();
                 self.needs_redraw = true;
@@ -278,7 +279,7 @@ impl<S: Screen> App<'_, S> {
     fn on_action(&mut self, action: Action) -> io::Result<Option<ExitReason>> {
         self.needs_redraw = true;
         if action == Action::ClearOrQuit {
-            // A write may have been typed since the last frame.
+            // A write may have been typed since the last frame, and the UI must know of it before it decides to quit.
             self.report_writes();
         }
         for effect in self.display.update(self.ui, action) {
@@ -335,7 +336,7 @@ impl<S: Screen> App<'_, S> {
             }
             Effect::Copy(text) => {
                 self.screen.copy(&text)?;
-                // A slow program must not overwrite the newer text.
+                // Abort the previous copy, so that a slow clipboard program cannot overwrite the newer text.
                 if let Some(earlier) = self.desktop_copy.take() {
                     earlier.abort();
                 }
@@ -431,7 +432,7 @@ pub(super) fn run_session_command(
     let screenshot = |format| display.with_scene(ui, |scene| view::capture(scene, format, size.width, size.height));
     let reply = run_file_command(command, Renderers { document: &export, screen: &screenshot });
 
-    // Replays and presentations do not show the command's notice.
+    // Replays and presentations do not show the command's notice, so show its result as a status message.
     if !ui.is_live() || ui.is_presenting() {
         display.apply(ui, AppAction::SetStatus(reply.map(StatusMessage::from)));
     }

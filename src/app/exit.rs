@@ -17,7 +17,7 @@ use kadscope_engine::{
 };
 
 /// The wait ends after this long without a response. A request times out after 10 seconds, and its query may then
-/// succeed with other peers.
+/// succeed with other peers, so the limit has to be longer than that.
 const MAX_SILENCE: Duration = Duration::from_secs(12);
 const POLL_INTERVAL: Duration = Duration::from_millis(10);
 

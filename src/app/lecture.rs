@@ -55,12 +55,14 @@ const CONCURRENT_LESSONS: usize = 5;
 const TICK_INTERVAL: Duration = Duration::from_millis(10);
 /// A step must stay complete for this many ticks, because a script may need a tick to react to an event.
 const SETTLE_TICKS: u32 = 2;
-/// The same after a command has ended, because demo nodes report their records with a short delay.
+/// A step must stay complete for longer after a command has ended, because demo nodes report their records with a short
+/// delay.
 const SETTLE_TICKS_AFTER_COMMAND: u32 = 12;
 /// A node reports its routing table at most twice per second, so a change can take this long to appear.
 const TABLE_REPORT_DELAY: Duration = Duration::from_millis(500);
 
-/// In the terminal, the tour ends with things to try, which the reader of a page cannot do.
+/// In the terminal, the tour ends with things to try, which the reader of a page cannot do. A page ends with this
+/// caption instead.
 const TOUR_CLOSING_CAPTION: &str = "That was the tour. You have stored a value, found it from another node, and seen \
     it outlive two of its holders. Nine short lessons explain each part, starting with what \"close\" means.";
 
@@ -278,7 +280,7 @@ impl Presenter {
                 return Ok(page);
             }
 
-            // A command that was refused is still in the prompt.
+            // A command that was refused is still in the prompt, and must not appear in the next step.
             self.display.apply(&mut self.ui, AppAction::ClearPrompt);
             follows_command = self.ui.suggested_script_line().is_some();
             self.advance().await;
@@ -342,7 +344,8 @@ impl Presenter {
                 }
                 Progress::Ended(ended) => {
                     self.pending.remove(&ended.command_id);
-                    // While a query is pending, the command that has ended is only one of its steps.
+                    // While a query is pending, the command that has ended is only one of its steps, which does not
+                    // need the longer wait.
                     if self.pending.is_empty() {
                         self.settle_ticks = SETTLE_TICKS_AFTER_COMMAND;
                     }

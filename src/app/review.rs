@@ -4,7 +4,7 @@ use std::collections::VecDeque;
 
 use crate::ui::action::ReviewPosition;
 
-/// Each step holds a copy of the node's state. This is enough for the longest lesson.
+/// The number of steps is limited because each holds a copy of the node's state. This is enough for the longest lesson.
 const MAX_STEPS: usize = 64;
 
 /// Wherever a method takes `present`, that is the step which the script is at. It may already be the last one stored.

@@ -22,7 +22,8 @@ pub(super) struct Downloads {
 
 struct Download {
     node: PeerId,
-    /// When the node's session started. After a restart, its commands are numbered from 1 again.
+    /// When the node's session started. After a restart, its commands are numbered from 1 again, so the ticket could
+    /// match another command.
     session_start: Option<SystemTime>,
     ticket: CommandTicket,
     path: PathBuf,

@@ -56,8 +56,8 @@ use tokio::time::Instant;
 use upkeep_runner::UpkeepRunner;
 use version_checks::VersionChecks;
 
-/// Values larger than this many bytes are read back after a `put`. A response that lists 20 closer peers with about
-/// six addresses each has room for a value of roughly 9 KB.
+/// Values larger than this many bytes are read back after a `put`. A response that lists 20 closer peers with about six
+/// addresses each has room for a value of roughly 9 KB, so a larger value may be stored but impossible to retrieve.
 const LARGE_VALUE_THRESHOLD: usize = 8 * 1024;
 
 /// The running queries of a node, and the work that starts new ones.
@@ -281,7 +281,7 @@ impl Queries {
         key: Key,
         known: Vec<PeerId>,
     ) {
-        // A query that stores without a lookup starts from its recipients.
+        // A query that stores without a lookup contacts only its recipients, so report those as its initial peers.
         let known = match self.follow_ups.get(&id) {
             Some(FollowUp::Trial(trial)) => trial.recipients.clone(),
             _ => self.upkeep.as_ref().and_then(|upkeep| upkeep.recipients(id)).unwrap_or(known),
@@ -296,7 +296,8 @@ impl Queries {
         self.allow_early_end(ctx, id, kind, &key, &known);
         self.report_start(ctx, id, kind, key, known);
 
-        // This lookup is reported as automatic, so its event does not tell that a `put` has begun.
+        // This lookup is reported as automatic, so its event does not tell that a `put` has begun. Signal that
+        // separately.
         if let Some(FollowUp::IpnsCheck(check)) = self.follow_ups.get(&id) {
             ctx.signal(CommandSignal::Started { command_id: check.command_id });
         }
@@ -373,7 +374,8 @@ impl Queries {
             check.found.push(found.record.value.clone());
         }
 
-        // A demo node reports values as libp2p-kad does, and IPNS records have sequence numbers.
+        // Report the publisher and TTL, which help to tell different values apart. Skip this on a demo node, which
+        // reports values as libp2p-kad does, and for IPNS records, which are compared by sequence number.
         let PeerRecord { peer, record } = found;
         let is_compared = ctx.config.policy.extends_kad && !is_ipns(record.key.as_ref());
         if let Some(query) = self.ids.get(id).filter(|query| is_compared && self.commands.is_waiting_for(*query)) {
@@ -439,7 +441,7 @@ impl Queries {
 
         let Some(query) = query else { return };
         if asked == 0 || is_bootstrap {
-            // The summary of these queries depends on the current size of the routing table.
+            // The summary of these queries depends on the current size of the routing table, so report the table first.
             routing.report(ctx);
         } else if self.commands.is_waiting_for(query) {
             routing.flush(ctx);

@@ -287,7 +287,7 @@ impl Hub {
         drop(subscribers);
 
         if let Some(thread) = closing_recording {
-            // If the thread panicked, it has already printed its message.
+            // If the thread panicked, it has already printed its message, so the error can be ignored.
             let _ = thread.join();
         }
 
@@ -447,7 +447,7 @@ impl Hub {
                 let starts_session = matches!(event, Event::Node(NodeEvent::Session(_)));
                 let snapshot = if starts_session { Vec::new() } else { self.snapshot(state, now) };
                 subscribers.recent.start_segment(peer, now, snapshot);
-                // A demo network has no viewers.
+                // Only viewers receive the history, and a demo network has none.
                 if !starts_session && !state.session.is_demo() {
                     subscribers.recent.set_history(state.to_history(now));
                 }
@@ -499,7 +499,7 @@ impl Hub {
         for entry in &entries {
             let RecordingEntry::Event { event, .. } = entry else { continue };
             match event {
-                // This event precedes all other events about demo nodes.
+                // This event precedes all other events about demo nodes, so none was running before `entries`.
                 Event::NetworkStarted(_) => has_network_start = true,
                 Event::NodeStarted { peer, .. } => {
                     was_running.entry(*peer).or_insert(false);
@@ -533,7 +533,8 @@ impl Hub {
             }
         }
 
-        // A replay makes up the nodes that it has not been told about, which would give them IDs that others have.
+        // A replay makes up the nodes that it has not been told about, which would give them IDs that others have. So
+        // with chosen IDs, report each remaining node as stopped.
         if demo.ids.is_some()
             && let Some(&RecordingEntry::Event { peer: observed, at, .. }) = entries.first()
         {

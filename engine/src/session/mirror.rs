@@ -102,7 +102,8 @@ impl Mirror {
             Event::Node(NodeEvent::QueryStarted { cause: Cause::Command(number), .. }) => {
                 *number = self.local_id(CommandId(*number)).0;
             }
-            // The `put` of an IPNS record begins with a lookup that is reported as automatic.
+            // The `put` of an IPNS record begins with a lookup that is reported as automatic, so the key has to
+            // identify the command that has started.
             Event::Node(NodeEvent::QueryStarted { key, .. }) => started_put = self.running_put(key),
             Event::Stepped { step, queried_peers } => {
                 self.step_recipients = self.state.borrow().user_query_recipients(*step, queried_peers);

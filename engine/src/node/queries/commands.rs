@@ -26,7 +26,8 @@ const MAX_QUOTED_CHARS: usize = 120;
 impl Queries {
     /// Returns the result of a command whose query would exceed the limit.
     ///
-    /// Queuing it instead would let one viewer starve the others, and keep its value out of the data directory.
+    /// The command is refused. Queuing it instead would let one viewer starve the others, and keep its value out of the
+    /// data directory.
     pub(in crate::node) fn refuse_if_busy(&mut self, ctx: &Context, line: &str) -> Option<CommandReply> {
         if ctx.kademlia().running_query_count() < MAX_QUERIES {
             return None;
@@ -38,7 +39,8 @@ impl Queries {
         )))
     }
 
-    /// Counts the refusals of a burst once its other commands have ended, whose results would push a notice out of sight.
+    /// Warns how many commands were refused. This waits until the other commands have ended, because their results
+    /// would push the warning out of sight.
     pub(in crate::node) fn report_refusals(&mut self, ctx: &mut Context) {
         if self.refused_count > 0 && !self.commands.has_queries() {
             ctx.warn(Warning::CommandsRefused { count: std::mem::take(&mut self.refused_count) });
@@ -110,7 +112,8 @@ impl Queries {
         scope: RecordScope,
     ) {
         let record = Record::new(record_key(key), value.clone());
-        // The store also limits the size of values, but any value that fits into a message is below that limit.
+        // The store also limits the size of values, but any value that fits into a message is below that limit. The
+        // error therefore mentions only the number of values.
         let max_records = ctx.config.max_records;
         let limit = format!(
             "(limit: {max_records} values); free up space with `remove`, or restart with a larger --max-records"

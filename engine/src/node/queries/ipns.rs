@@ -59,7 +59,7 @@ pub(super) fn objection<'a>(
     let now = Some(time_of_day::now());
     let rank = |value: &[u8]| SignedValue::decode(key, value).map(|signed| signed.rank(now));
 
-    // A peer may have stored a newer record on this node while the lookup was running.
+    // A peer may have stored a newer record on this node while the lookup was running, so check the store too.
     if let Some(held) = ctx.kad().store_mut().get(&record_key(key)).filter(|held| rank(&held.value) > rank(ours)) {
         return Some(format!("this node holds a newer record ({})", describe_record_value(key, &held.value, now)));
     }

@@ -47,7 +47,7 @@ impl PeerLookups {
 }
 
 fn send_addresses(ctx: &mut Context, peers: &Peers, request: &LookupRequest) {
-    // Sending fails only if the task has reached the peer or was aborted.
+    // Sending fails only if the task has reached the peer or was aborted, and then it needs no addresses.
     let _ = request.update_tx.send(LookupUpdate::Addresses(peers.sourced_addresses(ctx, request.peer)));
 }
 

@@ -83,7 +83,8 @@ impl ProviderChecker {
             }
         }
 
-        // The addresses of a hundred providers would not fit into one line of a recording.
+        // The addresses of a hundred providers would not fit into one line of a recording. Keep only those of the first
+        // batch, and of the first provider that was reached.
         let first_reached = checks.iter().position(is_reached);
         for (index, check) in checks.iter_mut().enumerate().skip(PROVIDER_BATCH_SIZE) {
             if Some(index) != first_reached {
@@ -107,7 +108,7 @@ impl ProviderChecker {
                 ProviderCheck { addresses, ..ProviderCheck::new(peer, ProviderStatus::Connected) }
             }
             Ok(client) => ProviderCheck {
-                // The address of a borrowed connection may be a source port.
+                // The address of a borrowed connection may be a source port, so report only one that was dialed.
                 address: client.connect_time.map(|_| client.address.clone()),
                 connect_time: client.connect_time,
                 addresses,

@@ -81,7 +81,8 @@ impl Queries {
         let k = ctx.config.k;
         let needs_samples =
             self.estimate_size(ctx, &job.key.position()).is_some_and(|estimate| estimate.needs_more_lookups(k));
-        // A network with fewer than k peers yields no samples, and the routing table describes it well.
+        // Skip sampling in a network with fewer than k peers. It yields no samples, and the routing table describes it
+        // well.
         if needs_samples && job.search.responder_count() >= k {
             info!(target: log_target::QUERY, node = %ctx.local_peer_id, key = display_key(&job.key), "looking up random keys to estimate the network size");
             job.stage = Stage::Sampling;

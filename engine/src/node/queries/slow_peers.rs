@@ -35,7 +35,8 @@ impl TrialStore {
 impl Queries {
     /// Lets the query of a command, or a lookup of upkeep, end as soon as it has a good result.
     ///
-    /// Disjoint paths defend against peers that lie, and those can respond faster than the honest ones.
+    /// No query ends early with disjoint paths. They defend against liars, which can respond faster than the honest
+    /// ones.
     pub(super) fn allow_early_end(&self, ctx: &mut Context, id: kad::QueryId, kind: Kind, key: &Key, known: &[PeerId]) {
         if ctx.config.slow_after == SlowAfter::Off || ctx.config.disjoint_paths {
             return;
@@ -51,12 +52,14 @@ impl Queries {
                 value: ctx.kad().store_mut().get(&record_key(key)).map(|record| record.value.clone()),
             },
             Kind::Providers => Goal::Provider,
-            // A sha2-256 hash may be a peer ID as well as a CID, and missing the peer would be worse than waiting.
+            // A sha2-256 hash may be a peer ID as well as a CID, and missing the peer would be worse than waiting. So
+            // treat any possible peer ID as a peer to find.
             Kind::Closest => match name::possible_peer_id(key) {
                 Some(peer) if peer != ctx.local_peer_id => Goal::TargetPeer,
                 _ => Goal::AnyPeer,
             },
-            // Only upkeep gives the skipped peers their record later.
+            // Only upkeep gives the skipped peers their record later, so a node without it waits for all peers. So does
+            // a command with `--region`.
             _ if self.upkeep.is_none() || self.regions.contains_key(&id) => return,
             Kind::Put if !is_ipns => Goal::Store { quorum, was_asked: false },
             Kind::Provide => Goal::Store { quorum: 1, was_asked: false },

@@ -255,7 +255,7 @@ impl Queries {
         drop(data);
 
         let store = ctx.kad().store_mut();
-        // This node's own values have no expiry.
+        // This node's own values have no expiry, so this selects the values of other publishers.
         for record in store.records().filter(|record| record.expires.is_some()) {
             upkeep.restore_held(to_key(&record.key), store.saved_at(), now);
         }
@@ -324,7 +324,8 @@ impl Queries {
     /// Warns about the values that [`Self::stop_upkeep`] has not handed over.
     pub(in crate::node) fn report_remaining_values(&mut self, ctx: &mut Context) {
         let Some(upkeep) = self.upkeep() else { return };
-        // If the exit has reached nobody, earlier acknowledgments are no comfort.
+        // If no peer is connected, those that acknowledged a value earlier may be gone, so the value counts as not
+        // handed over.
         let is_connected = ctx.swarm.connected_peers().next().is_some();
         let unchecked = if is_connected { upkeep.earlier_confirmed_count() } else { 0 };
         if unchecked > 0 {
@@ -332,13 +333,13 @@ impl Queries {
         }
         let count = upkeep.unconfirmed_count() - unchecked;
         let is_saved = ctx.config.data.is_some();
-        // The last node of a network loses nothing if it saves its values.
+        // The last node of a network loses nothing if it saves its values, so it needs no warning.
         if count > 0 && (!is_saved || is_connected) {
             ctx.warn(Warning::NotHandedOver { count, is_saved, has_peers: is_connected });
         }
     }
 
-    /// `query` is the query whose end has led to the actions.
+    /// Performs upkeep's actions until none are left. `query` is the query whose end has led to the actions.
     fn take_upkeep_actions(&mut self, ctx: &mut Context, query: Option<QueryId>) {
         while let Some(actions) = self.upkeep().map(Upkeep::take_actions).filter(|actions| !actions.is_empty()) {
             for action in actions {
@@ -387,7 +388,7 @@ impl Queries {
         self.track_job(ctx, id, RunningJob { recipients: Some(peers), ..RunningJob::new(job) });
     }
 
-    /// `id` is `None` if the job's query could not be started.
+    /// Keeps a job until its query ends. If `id` is `None`, the query could not be started, and the job ends at once.
     fn track_job(&mut self, ctx: &mut Context, id: Option<kad::QueryId>, running: RunningJob) {
         let Some(runner) = &mut self.upkeep else { return };
         match id {

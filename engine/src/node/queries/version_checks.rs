@@ -81,7 +81,7 @@ impl VersionChecks {
         let Some(copy) = check.copies.iter_mut().find(|copy| copy.holder == peer) else { return };
         match result.map(|mut response| response.items.pop()) {
             Ok(Some(reply)) => copy.add_version(reply),
-            // The holder has said that it has no versions.
+            // The holder has said that it has no versions, so there is nothing left to check.
             Err(OutboundFailure::UnsupportedProtocols) => {}
             Ok(None) | Err(_) => copy.is_unchecked = true,
         }
@@ -177,7 +177,8 @@ impl Queries {
         None
     }
 
-    /// Handles the recipients of a `put` that have not confirmed its version, so that its result does not count on them.
+    /// Handles the recipients of a `put` that have not confirmed its version, so that its result does not count on
+    /// them.
     fn report_doubts(&mut self, ctx: &mut Context, id: kad::QueryId, mut doubts: BTreeMap<PeerId, Doubt>) {
         if let Some(FollowUp::Store(stored)) = self.follow_ups.get_mut(&id) {
             stored.unconfirmed.extend(doubts.keys());
@@ -200,7 +201,7 @@ impl Queries {
 
     fn choose(&self, ctx: &Context, check: &Check) -> Option<ChosenValue> {
         let mut copies: Vec<_> = check.copies.iter().map(FoundCopy::as_value_copy).collect();
-        // A tie goes to the first value, and must not depend on which peer responded first.
+        // A tie goes to the first value, so sort them to make the choice independent of which peer responded first.
         copies.sort_by_key(|copy| copy.value);
         let quorum = self.quorum.required_count(ctx.k()).get();
         let choice = newest::choose(&check.key, &copies, quorum, Some(time_of_day::now()))?;

@@ -62,7 +62,8 @@ struct HeldCommand {
 #[derive(Default)]
 pub(super) struct KeyQueue {
     commands: Vec<QueuedCommand>,
-    /// No command waits for a paused query, which would only finish after a later `step` or `resume`.
+    /// Whether queries are paused. No command waits for a paused query, which would only finish after a later `step` or
+    /// `resume`.
     is_paused: bool,
     /// The commands that had to wait, and then found the inbox full.
     refused: VecDeque<(CommandId, String)>,

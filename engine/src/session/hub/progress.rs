@@ -178,7 +178,7 @@ impl CommandTracker {
         let mut outcome = CommandOutcome::from_reply(command_id, answer);
         match &answer.detail {
             Some(ReplyDetail::TableRead(peer)) => outcome.peers = remote_table_entries(peer, state),
-            // If the next node is paused, its snapshot says so.
+            // A pause applied only to the previous node. If the next node is paused too, its snapshot says so.
             Some(ReplyDetail::NodeSelected(_)) => self.queue.set_paused(false),
             _ => {}
         }
@@ -188,7 +188,8 @@ impl CommandTracker {
     /// Handles the end of a query, or of one of its follow-ups.
     fn on_query_result(&mut self, id: QueryId, state: &State) -> Derived {
         let query = state.queries.get(id);
-        // A demo network delays the end of a `provide`, so the result of `--region` can come first.
+        // A demo network delays the end of a `provide`, so the result of `--region` can come first. The command must
+        // then wait for the end of its query.
         let is_running = query.is_some_and(|query| query.finished.is_none());
         if !is_running && let Some(command_id) = self.ending_with_result.remove(&id) {
             let outcome = query.and_then(|query| CommandOutcome::from_query(command_id, query, state));

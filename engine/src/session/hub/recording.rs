@@ -57,7 +57,7 @@ impl Hub {
     /// # Errors
     /// Returns a message that explains why the recording cannot be started.
     pub fn start_recording(&self, path: &Path, period: Option<Duration>, max_bytes: Option<u64>) -> Result<(), String> {
-        // The previous recording may still be writing to the same file.
+        // The previous recording may still be writing to the same file, so wait for it.
         let closing_recording = self.subscribers().closing_recording.take();
         if let Some(thread) = closing_recording {
             let _ = thread.join();
@@ -101,7 +101,7 @@ impl Hub {
     /// Marks the recording as incomplete, and emits the warning. Every error but an overflow also ends the recording.
     fn on_events_lost(&self, path: &Path, warning: Warning) {
         let mut subscribers = self.subscribers();
-        // If the recording was stopped in the meantime, its result has already been reported.
+        // If the recording was stopped in the meantime, its result has already been reported, so only emit the warning.
         if subscribers.recording.as_ref().is_some_and(|recording| recording.path == path) {
             subscribers.recording_warning = Some(warning.clone());
             if !matches!(warning, Warning::LinesLost { .. }) {
@@ -189,7 +189,7 @@ impl Hub {
         let Some(Recording { path, writer, .. }) = subscribers.recording.take() else {
             return Err(NOT_RECORDING_MESSAGE.to_owned());
         };
-        // The result passed to `on_closed` reports any missing events.
+        // The result passed to `on_closed` reports any missing events, so do not warn again on exit.
         subscribers.recording_warning = None;
 
         let close = {
