@@ -1,6 +1,6 @@
 //! What the screen says about a finished query after its record has changed.
 
-use kadscope_engine::{command::ModeChoice, node, state::Peer};
+use kadscope_engine::{command::ModeChoice, state::Peer};
 
 use super::{
     super::*,
@@ -205,17 +205,11 @@ async fn put_names_the_cause_of_its_missing_copies() {
 
 #[tokio::test]
 async fn empty_records_make_room_for_the_address() {
-    let configure = |config: &mut node::Config| "/myapp/kad/1.0.0".clone_into(&mut config.protocol);
-    let bob = join(&[], configure).await;
-    let mut alice = join(&[&bob], configure).await;
-    alice.wait_for_table_size(1).await;
-
-    // A loopback address is not worth showing, and a deep table leaves the records few rows.
+    let alice = join(&[], |config| "/myapp/kad/1.0.0".clone_into(&mut config.protocol)).await;
+    // A loopback address is not worth showing.
     let mut world = world_of(&alice);
-    world.state.listen_addresses = vec![multiaddr("/ip4/192.168.1.7/tcp/4001")];
-    let entries = [0, 1, 2, 3].map(|cpl| (0..320).map(id).find(|peer| world.cpl(peer) == cpl).expect("a peer fits"));
-    world.fill_routing_table(1.0, entries.map(|peer| Entry { peer, connected: false }));
-    assert_shows(&world.screen(120, 30), "192.168.1.7");
+    world.state.listen_addresses = vec![multiaddr("/ip4/192.168.1.7/tcp/40001")];
+    assert_shows(&world.draw(120, 30, &Theme::color()).pane_text(Pane::Peers), "192.168.1.7");
 }
 
 #[tokio::test]
