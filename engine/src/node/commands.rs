@@ -98,7 +98,8 @@ impl Node {
         }
         self.ctx.emit(NodeEvent::PeerDiscovered { peer, via: Via::Dial, addresses: vec![address.clone()] });
         let update = self.routing.add_address(&mut self.ctx, &peer, address, ChangeCause::Added);
-        // An exercise sets up a table by hand, and a bootstrap would fill it again.
+        // kad schedules a bootstrap when a small table gains a peer. Cancel it on demo nodes, which have no bootstrap
+        // interval, so that a table built by hand with `add` and `forget` is not filled again.
         if self.ctx.config.policy.bootstrap_interval.is_none() {
             self.ctx.kademlia_mut().suppress_bootstrap();
         }

@@ -533,8 +533,8 @@ impl Hub {
             }
         }
 
-        // A replay makes up the nodes that it has not been told about, which would give them IDs that others have. So
-        // with chosen IDs, report each remaining node as stopped.
+        // A replay fills gaps in the node indices with placeholder peers. With short IDs, a placeholder's ID could
+        // equal a real node's. So report the real peer of each node that is neither running nor in `entries`.
         if demo.ids.is_some()
             && let Some(&RecordingEntry::Event { peer: observed, at, .. }) = entries.first()
         {

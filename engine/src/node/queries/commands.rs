@@ -26,8 +26,8 @@ const MAX_QUOTED_CHARS: usize = 120;
 impl Queries {
     /// Returns the result of a command whose query would exceed the limit.
     ///
-    /// The command is refused. Queuing it instead would let one viewer starve the others, and keep its value out of the
-    /// data directory.
+    /// The command is refused, not queued. With a queue, one viewer could starve the others, and a waiting `put` would
+    /// seem accepted although its value is not saved until its query starts.
     pub(in crate::node) fn refuse_if_busy(&mut self, ctx: &Context, line: &str) -> Option<CommandReply> {
         if ctx.kademlia().running_query_count() < MAX_QUERIES {
             return None;

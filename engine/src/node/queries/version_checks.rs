@@ -1,7 +1,7 @@
 //! Holds back the result of a query until versions have been compared.
 //!
-//! A query that has found different values asks their holders for versions, and a `put` waits until its own version has
-//! arrived. A query whose values agree sends no further request.
+//! A query that has found different values asks their holders for versions; if the values agree, it asks nothing more.
+//! A `put` sends its version to the peers that acknowledge the value, and waits until those requests have ended.
 
 use std::collections::{BTreeMap, HashMap};
 
@@ -168,7 +168,7 @@ impl Queries {
                     let Some(doubts) = runner.settle(ctx, id) else { continue };
                     self.report_doubts(ctx, id, doubts);
                 }
-                // Anything else waits only for the results before it.
+                // A step waits for the results before it. So does a query without a check, if there is no upkeep.
                 ((_, None), _) if index > 0 => continue,
                 _ => {}
             }

@@ -140,7 +140,8 @@ impl Upkeep {
         }
         let held = node.held(key)?;
         let is_publication = detail == Detail::Publication && held.role == Role::Own;
-        // A queued value is left to its round, which reports the delivery.
+        // A value that has never reached a peer is sent only as a publication. `rounds` retries it that way, and then
+        // reports the delivery, which a plain offer would not do.
         let is_queued = self.value_entry(key)?.unsent.is_some();
         if !is_publication && (is_queued || !can_be_sent(&held, now)) {
             return None;
@@ -213,7 +214,8 @@ impl Upkeep {
             Reply::Holds { stamp, .. } if stamp.digest == held.stamp.digest && stamp > held.stamp => {
                 node.set_version(key, stamp.version);
             }
-            // A server gets the newer value from the peer's own queue, but a writer may be a client.
+            // The peer offers its newer value back only to servers, and this node may be a client. So make the record
+            // due now: its lookup will fetch that value.
             Reply::Holds { stamp, .. } if stamp.is_newer_than(held.stamp) && offer.detail == Detail::Publication => {
                 self.schedule.advance(&RecordName::value(key.clone()), now);
             }

@@ -97,7 +97,7 @@ impl Chooser<'_> {
         list::window(above, pinned, after.iter().copied(), (height, clicked_line), |query| (self.height_of)(query))
     }
 
-    /// Returns whether a query ran in the background, and found no problem.
+    /// Returns whether a query ran in the background, found no problem, and is not pinned.
     fn is_routine(&self, query: &Query) -> bool {
         let is_ok = query.verdict.as_ref().is_none_or(|verdict| verdict.is_ok());
         is_background(query) && is_ok && Some(query.id) != self.pinned

@@ -85,7 +85,8 @@ fn explain_choice(query: &Query, criterion: Criterion) -> Option<&'static str> {
     match criterion {
         // The descriptions of signed records show their sequence numbers and flaws.
         Criterion::Signature => None,
-        // Demo nodes and other programs choose no value.
+        // Demo nodes, other programs and old recordings report no origins. They have not chosen by these criteria, so
+        // there is no reason to give.
         _ if query.origins.is_empty() => None,
         Criterion::Quorum => Some("Only the first value meets the quorum"),
         Criterion::Version => Some("The first value has the newest version"),
@@ -353,7 +354,8 @@ impl StoreResults {
         for peer in &query.stored_at {
             match check_result(peer) {
                 Some(StoreCheck::Same) => {}
-                // Only the version replaces a value, so a peer that may never have got it has refused nothing.
+                // A kadscope peer replaces its value only on the version request that follows `PUT_VALUE`. That request
+                // failed, so an old or missing value is not a refusal.
                 _ if query.unchecked.contains(peer) => unchecked += 1,
                 Some(StoreCheck::Different | StoreCheck::Missing) => falsely_acknowledged += 1,
                 Some(StoreCheck::Unknown) | None => {}
