@@ -254,7 +254,8 @@ mod slow {
         explorer.type_keys(&numbered_lines("put color #", 30));
         explorer.type_line("quit");
         let output = last_words(explorer);
-        assert_contains(&output, "failed; ");
+        assert_contains(&output, " failed or ");
+        assert_contains(&output, " not confirmed; ");
         assert_contains(&output, "writes did not finish");
     }
 }

@@ -179,24 +179,13 @@ fn check_counts(world: &World, query: &Query) {
     let count = |label: &str| count_before(counts, label);
 
     let unfinished = count(" not needed") + count(" not awaited") + count(" abandoned") + count(" waiting");
-    // The result of a store replaces that of the request before it, which was a response.
-    let responded = [
-        "responded",
-        "no value",
-        "named no",
-        "no copy",
-        "has ",
-        "points to",
-        "provides",
-        "stor",
-        "sent",
-        "now stopped",
-    ];
+    // The result of a store, or what has become of a copy, replaces the response in a peer's row.
+    let responses = ["responded", "no value", "named no", "no copy", "has ", "other value", "points to", "provides"];
+    let stores = ["stor", "sent"];
+    let later_changes = ["now stopped", "now gone", "had it", "had another", "outdated"];
+    let attacks = ["sybil°", "liar°", "discarded°"];
     let results: [(usize, &[&str]); 4] = [
-        (
-            count(" responded"),
-            &[&responded[..], &["had it", "outdated", "other value", "sybil°", "liar°", "discarded°"]].concat(),
-        ),
+        (count(" responded"), &[&responses[..], &stores, &later_changes, &attacks].concat()),
         (count(" failed"), &["failed", "timed out", "refused", "unreachable", "not running", "no address"]),
         (count(" not serving"), &["client", "other DHT"]),
         (unfinished, &["not needed", "too slow", "silent", "no response", "abandoned", "waiting", "connecting"]),
