@@ -257,7 +257,7 @@ impl Hub {
         Ok(viewer)
     }
 
-    /// Tells a viewer the ID of the next line that it has sent.
+    /// Tells a viewer the command ID of a line that it has sent. Lines are acknowledged in the order of their arrival.
     pub(super) fn acknowledge(&self, viewer: ViewerHandle, command_id: CommandId) {
         let Some(node) = self.observed_node() else { return };
         let event = Event::CommandAccepted { command_id };
@@ -447,7 +447,8 @@ impl Hub {
                 let starts_session = matches!(event, Event::Node(NodeEvent::Session(_)));
                 let snapshot = if starts_session { Vec::new() } else { self.snapshot(state, now) };
                 subscribers.recent.start_segment(peer, now, snapshot);
-                // Only viewers receive the history, and a demo network has none.
+                // Keep the earlier notices and routing table changes for viewers that attach later. A demo network has
+                // no viewers.
                 if !starts_session && !state.session.is_demo() {
                     subscribers.recent.set_history(state.to_history(now));
                 }

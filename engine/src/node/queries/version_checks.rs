@@ -1,7 +1,8 @@
 //! Holds back the result of a query until versions have been compared.
 //!
 //! A query that has found different values asks their holders for versions; if the values agree, it asks nothing more.
-//! A `put` sends its version to the peers that acknowledge the value, and waits until those requests have ended.
+//! A `put` follows each `PUT_VALUE` with a version request if the peer may support versions. Its result waits for the
+//! requests to those peers that have acknowledged the value.
 
 use std::collections::{BTreeMap, HashMap};
 

@@ -112,7 +112,8 @@ impl Upkeep {
     }
 
     fn send_request(&mut self, peer: PeerId, node: &mut impl LocalNode, now: Instant) {
-        // On a paused node, a publication is part of the step that sends its `PUT_VALUE`.
+        // `limit` is the least urgent kind of offer to send. A paused node sends only publications (the offers of a
+        // running `put` or renewal), because they belong to the step that sent their `PUT_VALUE`.
         let limit = if node.is_paused() { Detail::Publication } else { Detail::Summary };
         let mut items = Vec::new();
         let mut offers = Vec::new();

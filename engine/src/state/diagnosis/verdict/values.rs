@@ -85,8 +85,8 @@ fn explain_choice(query: &Query, criterion: Criterion) -> Option<&'static str> {
     match criterion {
         // The descriptions of signed records show their sequence numbers and flaws.
         Criterion::Signature => None,
-        // Demo nodes, other programs and old recordings report no origins. They have not chosen by these criteria, so
-        // there is no reason to give.
+        // `origins` has each copy's publisher and TTL, which demo nodes, other programs and old recordings do not
+        // report. The criterion then only picks the value to show first, so do not present it as the node's reason.
         _ if query.origins.is_empty() => None,
         Criterion::Quorum => Some("Only the first value meets the quorum"),
         Criterion::Version => Some("The first value has the newest version"),
