@@ -16,7 +16,10 @@ const EVENT_QUEUE_CAPACITY: usize = 64;
 
 /// How often to check for a hangup, or for the end of the explorer. A poll that outlasts the explorer swallows the next
 /// line that is typed for the shell, so it must end before anyone can type one.
-const POLL_INTERVAL: Duration = Duration::from_millis(100);
+///
+/// crossterm sleeps for the whole milliseconds that remain of a timeout, and spins for the rest. Exactly 100 ms would
+/// be 99.99 ms by then, and cost 1% of a core.
+const POLL_INTERVAL: Duration = Duration::from_micros(100_100);
 
 /// The longest pause between two characters of one escape sequence.
 const ESCAPE_SEQUENCE_TIMEOUT: Duration = Duration::from_millis(20);
