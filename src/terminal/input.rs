@@ -17,8 +17,8 @@ const EVENT_QUEUE_CAPACITY: usize = 64;
 /// How often to check for a hangup, or for the end of the explorer. A poll that outlasts the explorer swallows the next
 /// line that is typed for the shell, so it must end before anyone can type one.
 ///
-/// crossterm sleeps for the whole milliseconds that remain of a timeout, and spins for the rest. Exactly 100 ms would
-/// be 99.99 ms by then, and cost 1% of a core.
+/// crossterm rounds the remaining time down to whole milliseconds, and busy-waits for the rest. Without the extra
+/// 0.1 ms, each poll would sleep for 99 ms and spin for almost 1 ms.
 const POLL_INTERVAL: Duration = Duration::from_micros(100_100);
 
 /// The longest pause between two characters of one escape sequence.

@@ -49,7 +49,7 @@ const CHANGES_HEIGHT: u16 = 6;
 /// The mark in front of a bucket's number if empty buckets directly above that bucket are omitted.
 const GAP_MARK: &str = "⋮";
 
-/// Returns the height, including the frame, that the open bucket needs, or else the table and any note.
+/// Returns the height that the pane needs for its frame and either the open bucket or the table with its note.
 ///
 /// For an empty table, only the note counts. `heights` allows for the empty buckets of a node that is alone.
 pub(crate) fn preferred_height(scene: &Scene, width: u16) -> u16 {
