@@ -93,6 +93,25 @@ mod slow {
     }
 
     #[test]
+    #[ignore = "waits for the idle timeout: cargo test -- --ignored slow::"]
+    fn caption_on_known_peers_holds_after_idle_connections_close() {
+        let mut session = Terminal::start_with_size(pty_size(24, 80), KADSCOPE_BIN, &["learn", "buckets"], &[]);
+        let deadline = Deadline::after(SESSION_TIMEOUT);
+        loop {
+            deadline.check(|| session.contents());
+            let state = wait_for_invitation(&session);
+            if state.caption().contains("The node now knows") {
+                break;
+            }
+            move_on(&mut session, &state);
+        }
+        session.wait_for_screen("what the caption points to, without any connection", |screen| {
+            !screen.contains("● connected") && is_caption_illustrated(screen)
+        });
+        session.terminate();
+    }
+
+    #[test]
     #[ignore = "takes minutes: cargo test -- --ignored slow::"]
     fn tour_and_lessons_show_what_their_captions_point_to() {
         let check = |args: &[&str]| {
