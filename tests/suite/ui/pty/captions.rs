@@ -1,7 +1,7 @@
 //! What a caption points to is in the picture below it.
 
 use super::{
-    lessons::move_on,
+    lessons::{move_on, play_until},
     playback::{Invitation, ScriptState, wait_for_invitation},
 };
 use crate::common::{
@@ -96,15 +96,7 @@ mod slow {
     #[ignore = "waits for the idle timeout: cargo test -- --ignored slow::"]
     fn caption_on_known_peers_holds_after_idle_connections_close() {
         let mut session = Terminal::start_with_size(pty_size(24, 80), KADSCOPE_BIN, &["learn", "buckets"], &[]);
-        let deadline = Deadline::after(SESSION_TIMEOUT);
-        loop {
-            deadline.check(|| session.contents());
-            let state = wait_for_invitation(&session);
-            if state.caption().contains("The node now knows") {
-                break;
-            }
-            move_on(&mut session, &state);
-        }
+        play_until(&mut session, "The node now knows");
         session.wait_for_screen("what the caption points to, without any connection", |screen| {
             !screen.contains("● connected") && is_caption_illustrated(screen)
         });
