@@ -21,6 +21,7 @@ mod peer_search;
 mod peer_turnover;
 mod reachability;
 mod reasons;
+mod redials;
 mod relays;
 mod restarts;
 mod unsent;

@@ -49,6 +49,11 @@ impl Peers {
         is_configured || self.dialed.0.contains(&peer)
     }
 
+    /// Returns whether a peer was named by the user or found by mDNS, even if there is no room to keep it.
+    pub(super) fn is_wanted(&self, ctx: &Context, peer: PeerId) -> bool {
+        self.keep_reason(ctx, peer).is_some()
+    }
+
     fn keep_reason(&self, ctx: &Context, peer: PeerId) -> Option<KeepReason> {
         if self.is_named(ctx, peer) {
             Some(KeepReason::Named)

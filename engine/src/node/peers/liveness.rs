@@ -139,17 +139,16 @@ impl Peers {
             || self.redials.is_bootstrap(peer)
     }
 
-    fn evict_dead_peer(&self, ctx: &mut Context, routing: &mut Routing, peer: PeerId) {
-        if table::contains(ctx, &peer) && ctx.kad().remove_peer(&peer).is_some() {
-            info!(
-                target: log_target::ROUTING,
-                node = %ctx.local_peer_id,
-                %peer,
-                "evicted a peer that cannot be dialed"
-            );
-            routing.emit_change(ctx, peer, Change::Removed, Some(ChangeCause::Stopped));
-            self.fill_free_slot(ctx, routing, &peer);
+    fn evict_dead_peer(&mut self, ctx: &mut Context, routing: &mut Routing, peer: PeerId) {
+        if !table::contains(ctx, &peer) {
+            return;
         }
+        let addresses = self.addresses(ctx, peer);
+        ctx.kad().remove_peer(&peer);
+        info!(target: log_target::ROUTING, node = %ctx.local_peer_id, %peer, "evicted a peer that cannot be dialed");
+        routing.emit_change(ctx, peer, Change::Removed, Some(ChangeCause::Stopped));
+        self.fill_free_slot(ctx, routing, &peer);
+        self.redial_evicted_peer(ctx, peer, addresses);
     }
 }
 

@@ -1,7 +1,8 @@
 //! Schedules repeated dials.
 //!
 //! Bootstrap peers and peers announced by mDNS are dialed until they are reached. Peers in the routing table are
-//! redialed when their connection breaks. The delay depends on what happened:
+//! redialed when their connection breaks. A crash looks like the close of an idle connection, which is routine in a
+//! large network, so a large table leaves it to the next query to find out. The delay depends on what happened:
 //!
 //! | Event                                            | Next dial                                           |
 //! |--------------------------------------------------|-----------------------------------------------------|
@@ -11,6 +12,7 @@
 //! | The peer is up, but soon closes again (as idle)  | After four times the previous delay                 |
 //! | A kept peer closes an idle connection            | Immediately                                         |
 //! | A kept peer closes it because it has too many    | As for a peer that soon closes again                |
+//! | A peer is evicted from a small table             | After one second, because the outage may be local   |
 
 use std::{
     collections::{BTreeMap, HashMap},
@@ -46,8 +48,10 @@ const STABLE_CONNECTION_AGE: Duration = Duration::from_secs(5 * 60);
 /// A peer that closes a connection sooner than this is rejecting it. rust-libp2p closes idle ones after 10 seconds.
 const MIN_IDLE_TIMEOUT: Duration = Duration::from_secs(5);
 const MAX_CONCURRENT_DIALS: usize = 64;
-/// The limit on routing table peers that are redialed. The others are only dialed when a query needs them.
-const MAX_PEERS: usize = 64;
+/// The largest routing table whose peers are all redialed. This is enough for a classroom.
+const MAX_SMALL_TABLE: usize = 64;
+/// The limit on routing table peers that are redialed although they are down.
+const MAX_LOST_PEERS: usize = MAX_SMALL_TABLE;
 /// How long a routing table peer is redialed without success. Bootstrap peers are never given up.
 const GIVE_UP_AFTER: Duration = Duration::from_secs(60 * 60);
 
@@ -85,6 +89,11 @@ struct Redial {
 }
 
 impl Redial {
+    /// Returns whether a dial is scheduled or running, and the peer has no back-off for closing connections.
+    fn is_lost(&self) -> bool {
+        self.stage != Stage::Connected && self.quick_disconnects == 0
+    }
+
     fn on_connected(&mut self, peer: PeerId) {
         self.stage = Stage::Connected;
         self.last_peer = Some(peer);
@@ -214,6 +223,7 @@ impl Redials {
         if matches!(target, Target::Peer(_)) && downtime > GIVE_UP_AFTER {
             self.entries.remove(target);
         }
+        self.make_room();
     }
 
     /// Marks all targets that lead to `peer` as connected.
@@ -286,20 +296,28 @@ impl Redials {
         }
     }
 
-    /// Makes room for one more routing table peer. A connected peer is evicted first. Otherwise it is the peer that
-    /// has been lost the longest, which is the least likely to return.
+    /// Gives up the peer that has been lost the longest, if too many are lost. It is the least likely to return.
+    ///
+    /// Peers that are up are never dropped, because that would reset their back-off. The routing table limits them.
     fn make_room(&mut self) {
-        let peers = || self.entries.iter().filter(|(target, _)| matches!(target, Target::Peer(_)));
-        if peers().count() >= MAX_PEERS
-            && let Some((target, _)) =
-                peers().min_by_key(|(_, redial)| (redial.stage != Stage::Connected, redial.since))
+        let lost = self.entries.iter().filter(|(target, redial)| matches!(target, Target::Peer(_)) && redial.is_lost());
+        if lost.clone().count() > MAX_LOST_PEERS
+            && let Some((target, _)) = lost.min_by_key(|(_, redial)| redial.since)
         {
             let target = target.clone();
             self.entries.remove(&target);
         }
     }
 
-    /// Stops dialing a peer that must not return to the routing table.
+    /// Starts redialing an evicted peer, unless it is being redialed already.
+    fn on_evicted(&mut self, peer: PeerId, addresses: Vec<Multiaddr>) {
+        let target = Target::Peer(peer);
+        if self.entries.get(&target).is_none_or(|redial| redial.stage == Stage::Connected) {
+            self.schedule(target, MIN_REDIAL_DELAY, addresses);
+        }
+    }
+
+    /// Stops dialing a peer, except at a bootstrap address.
     pub(super) fn forget(&mut self, peer: PeerId) {
         self.entries.remove(&Target::Peer(peer));
     }
@@ -506,6 +524,14 @@ impl Peers {
         }
     }
 
+    /// Redials a peer that was evicted from a small table. If all peers were cut off for a while, and the bootstrap
+    /// peers have not returned, these are the only way back into the network.
+    pub(super) fn redial_evicted_peer(&mut self, ctx: &mut Context, peer: PeerId, addresses: Vec<Multiaddr>) {
+        if table::len(ctx) <= MAX_SMALL_TABLE {
+            self.redials.on_evicted(peer, addresses);
+        }
+    }
+
     /// Schedules a redial after the last connection to a kept peer has closed. If the peer closed it as idle, the
     /// dial is due immediately, because the peer may be unable to dial this node.
     pub(super) fn redial_kept_peer(
@@ -527,7 +553,6 @@ impl Peers {
 
         let mut targets = self.redials.connected_targets(peer);
         if !self.has_fixed_target(&targets) {
-            self.redials.make_room();
             targets.push(Target::Peer(peer));
         }
         for target in targets {
@@ -544,13 +569,18 @@ impl Peers {
         connected: &ConnectedPeer,
         failure: &Failure,
     ) {
+        let is_in_table = ctx.config.policy.recovers_connections && table::contains(ctx, &peer);
+        let is_routine = *failure == Failure::ClosedThere && table::len(ctx) > MAX_SMALL_TABLE;
+        let is_watched = self.is_wanted(ctx, peer) || (is_in_table && !is_routine);
+        if !is_watched {
+            self.redials.forget(peer);
+        }
         if !matches!(failure, Failure::ClosedThere | Failure::TimedOut | Failure::Unreachable) {
             return;
         }
 
         let mut targets = self.redials.connected_targets(peer);
-        if !self.has_fixed_target(&targets) && ctx.config.policy.recovers_connections && table::contains(ctx, &peer) {
-            self.redials.make_room();
+        if is_watched && is_in_table && !self.has_fixed_target(&targets) {
             targets.push(Target::Peer(peer));
         }
         for target in targets {
@@ -652,6 +682,39 @@ mod tests {
         assert_eq!(delays, [1, 4, 16, 64, 256, 300]);
         redials.on_disconnected(&target, STABLE_CONNECTION_AGE, Vec::new());
         assert_eq!(current_delay(&redials, &target), MIN_REDIAL_DELAY, "a lasting connection resets the pause");
+    }
+
+    /// Makes all scheduled dials fail.
+    async fn fail_all_dials(redials: &mut Redials) {
+        tokio::time::advance(MAX_REDIAL_DELAY).await;
+        loop {
+            let due = redials.take_due();
+            if due.is_empty() {
+                return;
+            }
+            for target in &due {
+                redials.on_dial_failed(target);
+            }
+        }
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn making_room_for_lost_peers_resets_no_back_off() {
+        let closing: Vec<PeerId> = (0..80).map(|_| PeerId::random()).collect();
+        let mut redials = Redials::default();
+        for expected_delay in [1, 4, 16] {
+            for &peer in &closing {
+                redials.on_disconnected(&Target::Peer(peer), Duration::ZERO, Vec::new());
+                assert_eq!(current_delay(&redials, &Target::Peer(peer)).as_secs(), expected_delay);
+                redials.on_connected(ConnectionId::new_unchecked(1), peer);
+            }
+
+            for _ in 0..80 {
+                redials.on_disconnected(&Target::Peer(PeerId::random()), Duration::ZERO, Vec::new());
+            }
+            fail_all_dials(&mut redials).await;
+            assert_eq!(redials.entries.len(), closing.len() + MAX_LOST_PEERS);
+        }
     }
 
     #[tokio::test(start_paused = true)]
