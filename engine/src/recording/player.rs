@@ -25,6 +25,8 @@ use crate::{dht::Timestamp, files};
 /// The number of leading bytes that are compared to detect that a file has been rewritten.
 const FINGERPRINT_BYTES: u64 = 128;
 const MAX_CHECKPOINTS: usize = 64;
+/// A viewer keeps fewer, because it may run for days beside a busy node, and rarely seeks.
+const MAX_CHECKPOINTS_WHILE_FOLLOWING: usize = 16;
 /// The initial number of events between two checkpoints. It doubles whenever there are too many checkpoints.
 const INITIAL_CHECKPOINT_SPACING: u64 = 1_024;
 const MAX_TIMELINE_MARKS: usize = 512;
@@ -180,7 +182,8 @@ impl<S: Replayable> Player<S> {
         initial_state: S,
     ) -> io::Result<Self> {
         let cursor = Cursor::new(cursor_reader, initial_state.clone());
-        let index = Arc::new(Mutex::new(Index::new(cursor.current.clone())));
+        let max_checkpoints = if last_event_age.is_some() { MAX_CHECKPOINTS_WHILE_FOLLOWING } else { MAX_CHECKPOINTS };
+        let index = Arc::new(Mutex::new(Index::new(cursor.current.clone(), max_checkpoints)));
 
         let weak_index = Arc::downgrade(&index);
         let indexer_thread = thread::Builder::new().name("index".to_owned()).spawn(move || {
@@ -349,6 +352,7 @@ fn read_fingerprint(file: &Arc<File>) -> io::Result<Vec<u8>> {
 /// The results of the [`Indexer`], which it shares with the [`Player`].
 struct Index<S> {
     checkpoints: Vec<Checkpoint<S>>,
+    max_checkpoints: usize,
     /// The number of events between two checkpoints.
     checkpoint_spacing: u64,
     overview: Overview,
@@ -358,9 +362,10 @@ struct Index<S> {
 }
 
 impl<S> Index<S> {
-    fn new(first_checkpoint: Checkpoint<S>) -> Self {
+    fn new(first_checkpoint: Checkpoint<S>, max_checkpoints: usize) -> Self {
         Self {
             checkpoints: vec![first_checkpoint],
+            max_checkpoints,
             checkpoint_spacing: INITIAL_CHECKPOINT_SPACING,
             overview: Overview { micros_per_mark: INITIAL_MICROS_PER_MARK, ..Overview::default() },
             last_event_read_at: Instant::now(),
@@ -371,7 +376,7 @@ impl<S> Index<S> {
     /// Adds a checkpoint. If there are then too many, drops every other one and doubles the spacing.
     fn add_checkpoint(&mut self, checkpoint: Checkpoint<S>) {
         self.checkpoints.push(checkpoint);
-        if self.checkpoints.len() > MAX_CHECKPOINTS {
+        if self.checkpoints.len() > self.max_checkpoints {
             self.checkpoints = self.checkpoints.drain(..).step_by(2).collect();
             self.checkpoint_spacing *= 2;
         }
