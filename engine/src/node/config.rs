@@ -89,7 +89,8 @@ pub struct Config {
     pub data: Option<SharedDataDir>,
     /// Warnings to emit at startup.
     pub warnings: Vec<Warning>,
-    /// The limit on stored values and, separately, on keys with providers. Both include this node's own records.
+    /// The limit on stored values and, separately, on keys with providers. A regular node's own records count
+    /// against those of its peers, but not the reverse.
     pub max_records: usize,
     /// Whether to announce the listen addresses as external addresses.
     pub is_reachable: bool,

@@ -3,6 +3,7 @@
 //!
 //! If the node has a data directory, changes to its own records are written there before the command continues.
 
+mod capacity;
 mod expiry;
 mod held;
 mod suspend;
@@ -105,6 +106,8 @@ pub(super) struct Store {
     record_ttl: Duration,
     memory: MemoryStore,
     value_infos: HashMap<RecordKey, ValueInfo>,
+    /// The keys of the values that this node has put, including outdated ones.
+    own_values: HashSet<RecordKey>,
     /// All keys that have provider records. `MemoryStore` can only list the keys that this node provides.
     provider_keys: HashSet<RecordKey>,
     /// No record expires before this time.
@@ -127,9 +130,10 @@ impl Store {
     /// records are persisted there.
     pub(super) fn new(config: &Config) -> Result<Self> {
         let me = config.identity.public().to_peer_id();
+        // The `capacity` module enforces the limit on records.
         let memory_config = MemoryStoreConfig {
-            max_records: config.max_records,
-            max_provided_keys: config.max_records,
+            max_records: usize::MAX,
+            max_provided_keys: usize::MAX,
             max_providers_per_key: config.k + 1,
             ..MemoryStoreConfig::default()
         };
@@ -149,6 +153,7 @@ impl Store {
             record_ttl: config.record_ttl,
             memory: MemoryStore::with_config(me, memory_config),
             value_infos: HashMap::new(),
+            own_values: HashSet::new(),
             provider_keys: HashSet::new(),
             next_expiry: None,
             events: Vec::new(),
@@ -236,6 +241,7 @@ impl Store {
 
     /// Stores a value regardless of what it replaces.
     fn insert(&mut self, record: Record, info: ValueInfo) -> Result<()> {
+        self.check_value(&record, info.sender())?;
         let key = record.key.clone();
         let previous = self.memory.get(&key);
         let replaces =
@@ -245,11 +251,7 @@ impl Store {
         let report = describe_record(&record, info.sender());
         self.track_expiry(record.expires);
 
-        if let Err(error) = self.memory.put(record) {
-            let failure = if matches!(error, Error::ValueTooLarge) { Failure::TooLarge } else { Failure::StoreFull };
-            self.record_rejection(RecordKind::Value, &key, failure);
-            return Err(error);
-        }
+        self.memory.put(record)?;
         if !self.persist_value(&key, &info) {
             self.memory.remove(&key);
             if let Some(previous) = rollback {
@@ -265,6 +267,11 @@ impl Store {
         self.events.push(NodeEvent::RecordStored(Box::new(report)));
         if let Some(upkeep) = &mut self.upkeep {
             upkeep.tombstones.remove(Digest::new(key.as_ref()));
+        }
+        if info.sender().is_none() {
+            self.own_values.insert(key.clone());
+        } else {
+            self.own_values.remove(&key);
         }
         self.value_infos.insert(key, info);
         Ok(())
@@ -355,15 +362,6 @@ impl Store {
     fn find_provider(&self, key: &RecordKey, peer: &PeerId) -> Option<ProviderRecord> {
         self.memory.providers(key).into_iter().find(|record| record.provider == *peer)
     }
-
-    /// Returns whether `peer` can be stored as a provider of `key`. This node and existing providers always can.
-    fn has_room_for_provider(&self, key: &RecordKey, peer: &PeerId) -> bool {
-        let providers = self.memory.providers(key);
-        let remote_count = providers.iter().filter(|record| record.provider != self.me).count();
-        *peer == self.me
-            || remote_count < self.max_remote_providers
-            || providers.iter().any(|record| record.provider == *peer)
-    }
 }
 
 /// Converts a key to kad's representation.
@@ -437,6 +435,7 @@ impl RecordStore for Store {
 
         self.has_changed = true;
         self.memory.remove(key);
+        self.own_values.remove(key);
         if let Some(info) = self.value_infos.remove(key) {
             self.add_tombstone(key, info.stamp, reason, Duration::ZERO);
         }
@@ -461,10 +460,8 @@ impl RecordStore for Store {
         if is_known && record.provider == self.me && self.upkeep.is_some() {
             return Ok(());
         }
-        if let Err(error) = self.memory.add_provider(record.clone()) {
-            self.record_rejection(RecordKind::Provider, &key, Failure::StoreFull);
-            return Err(error);
-        }
+        self.check_provider_key(&key, &record.provider)?;
+        self.memory.add_provider(record.clone())?;
         if record.provider == self.me && !self.persist(|data| data.provide(&to_key(&key))) {
             if !is_known {
                 self.memory.remove_provider(&key, &record.provider);

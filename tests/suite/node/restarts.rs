@@ -69,12 +69,17 @@ impl Machine {
 
     /// Runs the node while a client stores the values `a` and `b` on it, and provides `film`.
     async fn fill(&mut self) {
+        self.fill_with(&["put a 1", "put b 2", "provide film"]).await;
+    }
+
+    /// Runs the node while a client stores one record on it with each of `commands`.
+    async fn fill_with(&mut self, commands: &[&str]) {
         let mut node = self.start(|_| {}).await;
         let mut client = start_peer_of(&node).await;
-        for line in ["put a 1", "put b 2", "provide film"] {
+        for line in commands {
             client.run_ok(line).await;
         }
-        node.wait_for_state(|state| state.records.len() == 3).await;
+        node.wait_for_state(|state| state.records.len() == commands.len()).await;
         self.stop(node).await;
     }
 
@@ -181,7 +186,7 @@ async fn rolling_and_full_restarts_lose_no_record() {
 #[tokio::test]
 async fn own_records_come_first_and_the_limit_applies() {
     let mut machine = Machine::new();
-    machine.fill().await;
+    machine.fill_with(&["put a 1", "put b 2", "put c 3"]).await;
     let mut data = DataDir::open(machine.dir.path(), &LockOwner::current_process("a test", None)).expect("it is free");
     data.put(&key("a"), b"mine", Version::OLDEST).expect("the directory is writable");
     drop(data);
@@ -189,8 +194,34 @@ async fn own_records_come_first_and_the_limit_applies() {
     let mut node = machine.start(|config| config.max_records = 1).await;
     settle(&mut node).await;
     assert_eq!(held_value(&node.state, "a").as_deref(), Some("mine"));
-    assert_eq!(held_value(&node.state, "b"), None);
+    assert_eq!(["b", "c"].iter().filter_map(|name| held_value(&node.state, name)).count(), 1);
     assert_contains(&warnings(&node.state, "cache_over_limit").concat(), "dropped 1 saved record of other peers");
+}
+
+#[tokio::test]
+async fn own_records_fit_into_a_store_that_peers_have_filled() {
+    let mut machine = Machine::new();
+    let mut node = machine.start(|config| config.max_records = 1).await;
+    let mut peer = start_peer_of(&node).await;
+    for line in ["put theirs 1", "provide their-film"] {
+        peer.run_ok(line).await;
+    }
+    node.wait_for_state(|state| state.records.len() == 2).await;
+
+    for line in ["put mine 1", "put mine 2", "provide my-film"] {
+        node.run_ok(line).await;
+    }
+    assert_eq!(node.state.records.len(), 4);
+    for line in ["put another 1", "put theirs 2", "provide another", "provide their-film"] {
+        node.assert_fails(line, "this node's store is full").await;
+    }
+    peer.run("put more 1").await;
+    node.wait_for_event(|event| matches!(event, Event::Node(NodeEvent::RecordRefused { .. }))).await;
+    machine.stop(node).await;
+
+    let mut node = machine.start(|config| config.max_records = 1).await;
+    settle(&mut node).await;
+    assert_eq!(node.state.records.len(), 4, "a restart should drop nothing");
 }
 
 #[tokio::test]

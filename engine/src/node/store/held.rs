@@ -121,6 +121,7 @@ impl Store {
                 let role = Role::Replica { sender: sender.or(publisher).unwrap_or(self.me) };
                 let record = Record { key: key.clone(), value, publisher, expires };
                 let stored = StoredRecord { how, ..describe_record(&record, sender) };
+                self.check_saved_record(RecordKind::Value, &key)?;
                 self.memory.put(record)?;
                 self.value_infos.insert(key, ValueInfo { stamp, role, published_expiry: None });
                 self.events.push(NodeEvent::RecordStored(Box::new(stored)));
@@ -131,6 +132,7 @@ impl Store {
                 }
                 let record = ProviderRecord { key: key.clone(), provider: peer, expires, addresses };
                 let stored = StoredProvider { how, ..stored::from_provider_record(&record, Some(peer)) };
+                self.check_saved_record(RecordKind::Provider, &key)?;
                 self.memory.add_provider(record)?;
                 self.provider_keys.insert(key);
                 self.events.push(NodeEvent::ProviderAdded(Box::new(stored)));

@@ -4,14 +4,11 @@ use std::time::{Duration, Instant};
 
 use libp2p::kad::{
     Record, RecordKey,
-    store::{Error, MemoryStoreConfig, RecordStore as _, Result},
+    store::{RecordStore as _, Result},
 };
 
 use super::{Store, StoreChange, Tombstone, ValueInfo, record_key, to_key};
-use crate::{
-    dht::{Digest, Failure, Key, PeerId, RECORD_TTL, RemovalReason, Stamp, Version},
-    event::RecordKind,
-};
+use crate::dht::{Digest, Key, PeerId, RECORD_TTL, RemovalReason, Stamp, Version};
 
 /// Everything about a stored value except its bytes.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -113,14 +110,9 @@ impl Store {
 
     /// Leaves the value of a `PUT_VALUE` to upkeep. kad needs to know at once only whether it fits.
     pub(super) fn receive(&mut self, record: Record, sender: PeerId) -> Result<()> {
-        if record.value.len() >= MemoryStoreConfig::default().max_value_bytes {
-            self.record_rejection(RecordKind::Value, &record.key, Failure::TooLarge);
-            return Err(Error::ValueTooLarge);
-        }
-        if self.held_value(&to_key(&record.key)).is_none() && self.value_count() >= self.max_records {
-            self.record_rejection(RecordKind::Value, &record.key, Failure::StoreFull);
-            return Err(Error::MaxRecords);
-        }
+        // This drops the key's value if it has expired.
+        self.held_value(&to_key(&record.key));
+        self.check_value(&record, Some(sender))?;
         self.log_change(StoreChange::Received { record, sender });
         Ok(())
     }
