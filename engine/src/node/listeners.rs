@@ -7,7 +7,7 @@ mod lan_address;
 mod monitor;
 
 pub(super) use addresses::{
-    has_reached_itself, is_own_address, listens_on_ip, report_expired_addresses, report_new_address,
+    covers_ip, has_reached_itself, is_own_address, listens_on_ip, report_expired_addresses, report_new_address,
     update_external_addresses,
 };
 pub use lan_address::lan_address;

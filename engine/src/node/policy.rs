@@ -22,9 +22,9 @@ pub struct Policy {
     /// Whether a node that knows at least 20 peers after joining skips the second bootstrap, which kad scheduled while
     /// the node knew fewer.
     pub skips_second_bootstrap: bool,
-    /// Whether automatic bootstraps also refresh full buckets. Such a refresh adds no peers, and only makes kad dial
-    /// the oldest entry for each new peer.
-    pub refreshes_full_buckets: bool,
+    /// The shortest time between two automatic refreshes of a full bucket, or `None` if it is never refreshed. Such a
+    /// refresh adds no peers, and only makes kad dial the oldest entry for each new peer.
+    pub full_bucket_refresh_interval: Option<Duration>,
     /// Whether peers discovered through identify or mDNS are offered to full buckets.
     ///
     /// kad then dials the oldest entry, which sees this node as a new peer and dials its own oldest entry. If all nodes
@@ -53,16 +53,16 @@ pub struct Policy {
 }
 
 impl Policy {
-    /// The policy for a regular node on an untrusted network. It uses the defaults of kad and identify, adds limits
-    /// against floods, and keeps idle connections open long enough for the user to type the next command.
+    /// The policy for a regular node on an untrusted network. It bootstraps less than kad would, adds limits against
+    /// floods, and keeps idle connections open long enough for the user to type the next command.
     pub const REGULAR: Self = Self {
         is_simulated: false,
         extends_kad: true,
         starts_settled: false,
         bootstrap_interval: Some(Duration::from_secs(5 * 60)),
         refills_table: true,
-        skips_second_bootstrap: false,
-        refreshes_full_buckets: true,
+        skips_second_bootstrap: true,
+        full_bucket_refresh_interval: Some(Duration::from_secs(60 * 60)), // as in the Kademlia paper
         offers_to_full_buckets: true,
         pending_timeout: Duration::from_secs(60),
         idle_timeout: Duration::from_secs(120),
@@ -83,7 +83,7 @@ impl Policy {
         bootstrap_interval: None,
         refills_table: true,
         skips_second_bootstrap: true,
-        refreshes_full_buckets: false,
+        full_bucket_refresh_interval: None,
         offers_to_full_buckets: false,
         pending_timeout: Duration::from_secs(10), // long enough for a dial, short enough for a user to wait
         // This must outlast kad's 10-second timeout for a peer. Otherwise, a `provide` that has waited for a silent
@@ -98,10 +98,12 @@ impl Policy {
         hands_over: false,
     };
 
-    /// The policy for a demo node with `--plain`, which joins and maintains its routing table like a regular node.
+    /// The policy for a demo node with `--plain`, which joins and maintains its routing table as libp2p-kad does.
     pub const PLAIN_DEMO: Self = Self {
         is_simulated: true,
         extends_kad: false,
+        skips_second_bootstrap: false,
+        full_bucket_refresh_interval: Some(Duration::ZERO),
         max_kept_peers: 0,
         runs_upkeep: false,
         hands_over: false,

@@ -356,7 +356,6 @@ impl Queries {
 
     /// Handles an intermediate result of a query.
     pub(super) fn on_query_progressed(&mut self, ctx: &mut Context, id: kad::QueryId, result: &QueryResult) {
-        bootstrap::skip_full_bucket_refreshes(ctx);
         if let QueryResult::GetRecord(Ok(GetRecordOk::FoundRecord(found))) = result {
             self.on_record_found(ctx, id, found);
         }

@@ -77,6 +77,7 @@ impl ValueInfo {
 struct UpkeepState {
     changes: Vec<StoreChange>,
     suspend_detector: SuspendDetector,
+    was_suspended: bool,
     tombstones: Tombstones,
     /// When the restored records of other peers were saved.
     saved_at: Option<Version>,
@@ -142,6 +143,7 @@ impl Store {
                 changes: Vec::new(),
                 saved_at: None,
                 suspend_detector: SuspendDetector::new(),
+                was_suspended: false,
                 tombstones: Tombstones::new(config.max_records),
             })
         });

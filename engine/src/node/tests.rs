@@ -2,7 +2,7 @@
 
 use libp2p::{identity::Keypair, kad};
 
-use super::{routing::bootstrap::skip_full_bucket_refreshes, *};
+use super::*;
 use crate::dht::Position;
 
 #[derive(Clone, Copy)]
@@ -11,10 +11,10 @@ enum Trigger {
     Command,
 }
 
-/// Returns a demo node that knows no peers but those of its two farthest buckets, which are full.
-async fn node_with_full_buckets() -> Node {
+/// Returns a node that knows no peers but those of its two farthest buckets, which are full.
+async fn node_with_full_buckets(policy: Policy) -> Node {
     let mut config = Config::new(Keypair::generate_ed25519());
-    config.policy = Policy::DEMO;
+    config.policy = policy;
     config.k = 4;
     config.listen = vec!["/memory/0".parse().expect("an address")];
     let mut node = Node::new(config, None).expect("a node");
@@ -43,30 +43,73 @@ fn refreshes_farthest_bucket(node: &mut Node, trigger: Trigger) -> bool {
     };
     let id = started.expect("peers are known");
 
-    skip_full_bucket_refreshes(&mut node.ctx);
-    assert_eq!(node.ctx.kad().iter_queries().count(), 1, "the lookup of this node's own ID always runs");
+    node.routing.refreshes.skip_unneeded(&mut node.ctx);
+    assert!(node.ctx.kad().query(&id).is_some(), "the lookup of this node's own ID always runs");
     node.ctx.kademlia_mut().finish_lookup(id);
     node.drain_swarm_events();
-    node.ctx.kad().query(&id).is_some()
+    let is_refreshing = node.ctx.kad().query(&id).is_some();
+
+    node.ctx.kademlia_mut().finish_lookup(id);
+    node.drain_swarm_events();
+    is_refreshing
 }
 
 #[tokio::test]
 async fn automatic_bootstrap_skips_full_buckets() {
-    let mut node = node_with_full_buckets().await;
+    let mut node = node_with_full_buckets(Policy::DEMO).await;
     assert!(!refreshes_farthest_bucket(&mut node, Trigger::Automatic));
 
-    let mut observed = node_with_full_buckets().await;
+    let mut observed = node_with_full_buckets(Policy::DEMO).await;
     observed.attach_observer(Box::new(|_| {}));
     assert!(!refreshes_farthest_bucket(&mut observed, Trigger::Automatic));
 
-    let mut commanded = node_with_full_buckets().await;
+    let mut commanded = node_with_full_buckets(Policy::DEMO).await;
     assert!(refreshes_farthest_bucket(&mut commanded, Trigger::Command));
 
-    let mut with_free_slots = node_with_full_buckets().await;
+    let mut with_free_slots = node_with_full_buckets(Policy::DEMO).await;
     with_free_slots.ctx.config.k += 1;
     assert!(refreshes_farthest_bucket(&mut with_free_slots, Trigger::Automatic));
 
-    let mut regular = node_with_full_buckets().await;
-    regular.ctx.config.policy = Policy::REGULAR;
-    assert!(refreshes_farthest_bucket(&mut regular, Trigger::Automatic));
+    let mut plain = node_with_full_buckets(Policy::PLAIN_DEMO).await;
+    assert!(refreshes_farthest_bucket(&mut plain, Trigger::Automatic));
+}
+
+#[tokio::test]
+async fn regular_node_refreshes_a_full_bucket_once_an_hour() {
+    const HALF_AN_HOUR: Duration = Duration::from_secs(30 * 60);
+
+    let mut node = node_with_full_buckets(Policy::REGULAR).await;
+    let count_refreshes =
+        |node: &mut Node| (0..4).filter(|_| refreshes_farthest_bucket(node, Trigger::Automatic)).count();
+    tokio::time::pause();
+    let mut counts = vec![count_refreshes(&mut node)];
+    for _ in 0..4 {
+        tokio::time::advance(HALF_AN_HOUR).await;
+        counts.push(count_refreshes(&mut node));
+    }
+
+    assert_eq!(counts, [0, 0, 1, 0, 1]);
+    assert!(refreshes_farthest_bucket(&mut node, Trigger::Command));
+}
+
+#[tokio::test]
+async fn rejoin_is_put_off_until_a_minute_after_the_last() {
+    let mut node = node_with_full_buckets(Policy::REGULAR).await;
+    let started_bootstraps = |node: &mut Node| {
+        let earlier = node.ctx.kad().iter_queries().count();
+        node.follow_up();
+        node.ctx.kad().iter_queries().count() - earlier
+    };
+    tokio::time::pause();
+    assert_eq!(started_bootstraps(&mut node), 0);
+
+    node.routing.rejoin.request();
+    assert_eq!(started_bootstraps(&mut node), 1);
+    node.routing.rejoin.request();
+    assert_eq!(started_bootstraps(&mut node), 0);
+
+    tokio::time::advance(Duration::from_secs(60)).await;
+    assert_eq!(started_bootstraps(&mut node), 1);
+    tokio::time::advance(Duration::from_secs(60)).await;
+    assert_eq!(started_bootstraps(&mut node), 0);
 }

@@ -110,3 +110,20 @@ fn node_redials_after_every_address_change() {
         roamer.wait_for("identified");
     }
 }
+
+/// In a large network, no other dial would tell the neighbors of the new address.
+#[test]
+fn node_that_loses_a_listen_address_bootstraps() {
+    let Some(lan) = super::create_lan(2) else { return };
+    let server = Laptop::start(&lan, 1, &["--no-mdns", "--listen", "/ip4/10.99.0.1/tcp/4001"]);
+    server.wait_for("listening");
+    lan.run_ip(2, &["addr", "add", "10.98.0.2/24", "dev", "lan"]);
+    let mut roamer = Laptop::start(&lan, 2, &["--no-mdns", "--peer", "10.99.0.1:4001"]);
+    roamer.wait_for("query_finished");
+    // The bootstraps of joining follow each other within half a second.
+    roamer.run("wait 2s");
+
+    lan.run_ip(2, &["addr", "del", "10.98.0.2/24", "dev", "lan"]);
+    roamer.wait_for("interface_down");
+    assert_eq!(roamer.wait_for("query_started")["kind"], "bootstrap");
+}

@@ -6,7 +6,7 @@ use super::to_wildcard;
 use crate::{
     command::ModeChoice,
     dht::{Multiaddr, NodeEvent, Way, strip_peer_id},
-    node::{context::Context, host::interfaces, transport},
+    node::{Config, context::Context, host::interfaces, transport},
 };
 
 /// Reports a new listen address, unless it is link-local and therefore cannot be dialed.
@@ -76,6 +76,12 @@ pub(in crate::node) fn listens_on_ip(ctx: &Context, ip: IpAddr) -> bool {
     let is_wildcard = |listener: &Multiaddr| transport::ip_address(listener).is_some_and(|own| own.is_unspecified());
     ctx.swarm.listeners().any(|listener| transport::ip_address(listener) == Some(ip))
         || (ctx.config.listen.iter().any(is_wildcard) && interfaces::has_address(ip))
+}
+
+/// Returns whether the node listens on `ip` whenever this machine has it.
+pub(in crate::node) fn covers_ip(config: &Config, ip: IpAddr) -> bool {
+    let is_wildcard = |own: IpAddr| own.is_unspecified() && own.is_ipv4() == ip.is_ipv4();
+    config.listen.iter().filter_map(transport::ip_address).any(|own| own == ip || is_wildcard(own))
 }
 
 /// Like [`is_own_address`], but also covers the addresses that a wildcard listener has not reported yet.

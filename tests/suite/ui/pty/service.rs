@@ -368,3 +368,14 @@ mod slow {
         super::assert_survives_disruptions(3);
     }
 }
+
+#[test]
+fn node_rejoins_after_its_machine_has_slept() {
+    let peer = Server::start(&[]);
+    let sleeper = Server::start(&["--peer", &peer.address(), "--log", "log", "--record", "events"]);
+    sleeper.wait_for_text("events", r#""event":"query_finished""#);
+    assert!(!sleeper.read("log").contains("rejoining"));
+
+    std::fs::write(sleeper.path("clock"), "600").expect("failed to set the clock");
+    sleeper.wait_for_text("log", "rejoining after sleep");
+}
