@@ -72,12 +72,12 @@ async fn redials_stranger(table_size: usize) -> bool {
 
 #[tokio::test]
 async fn peer_that_closes_its_connection_is_redialed_in_a_small_table() {
-    assert!(redials_stranger(SMALL_TABLE).await);
+    assert!(Box::pin(redials_stranger(SMALL_TABLE)).await);
 }
 
 #[tokio::test]
 async fn peer_that_closes_its_connection_is_left_alone_in_a_large_table() {
-    assert!(!redials_stranger(SMALL_TABLE + 1).await);
+    assert!(!Box::pin(redials_stranger(SMALL_TABLE + 1)).await);
 }
 
 #[tokio::test]
