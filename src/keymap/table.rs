@@ -538,7 +538,7 @@ pub static BINDINGS: &[Binding] = &[
     },
     Binding {
         keys: "=",
-        description: "copy the peer ID, key or value; press again for the peer's address",
+        description: "copy the peer ID, key, value or notice; press again for the peer's address",
         scope: Scope::EmptyLine,
         condition: Precondition::Always,
         hint: Some(Hint::new("=", HintLabel::Copy)),

@@ -25,7 +25,7 @@ pub(super) struct Status {
     pub(super) pending_confirmation: Option<Confirmation>,
     /// When the user last ran `clear`. Older notices are hidden.
     pub(super) cleared_at: Option<Timestamp>,
-    /// The peer whose ID the last key press copied. The next press copies its address.
+    /// The peer whose ID or address the last key press copied. The next press copies the other one.
     pub(super) copied_peer: Option<PeerId>,
     pub(super) is_recording: bool,
     /// The notice that says why a queued command has not started yet.

@@ -6,13 +6,14 @@ use crate::ui::{Page, Row, Ui, action::Effect, lists::rows::record_key, status_m
 use kadscope_engine::{
     command::{Listing, format_key},
     dht::{Key, Multiaddr, PeerId, Way, hex, is_reachable_from_outside, strip_peer_id},
-    state::{DemoNetwork, Query, State},
+    state::{DemoNetwork, Notice, Query, State},
 };
 
 /// Something that can be copied.
 enum Subject<'a> {
     Peer(PeerId),
     OwnAddress,
+    Notice(&'a Notice),
     RecordKey(&'a Key),
     /// The peer or key that a query looks for.
     QueryTarget(&'a Query),
@@ -40,6 +41,9 @@ impl Ui {
         let Some(subject) = self.subject(selected, state, demo) else {
             return self.show_error(match (self.top_page(), selected) {
                 (None, Some(Row::Bucket(_))) => "a bucket is selected; open it and select a peer first",
+                (None, _) if self.focus().is_at_prompt() => {
+                    "nothing selected: press F2 to copy a peer's ID, or F5 to copy a result"
+                }
                 (None | Some(Page::Mdns | Page::RoutingTable(_) | Page::Census), _) => {
                     "nothing selected: press ↓ to select a row"
                 }
@@ -51,7 +55,8 @@ impl Ui {
             Subject::Peer(peer) | Subject::QueryTarget(&Query { target_peer: Some(peer), .. }) => {
                 return self.copy_peer(peer, previous_peer == Some(peer), state, demo);
             }
-            Subject::OwnAddress => return self.copy_peer(state.session.peer, true, state, demo),
+            Subject::OwnAddress => return Some(self.copy_own_address(previous_peer.is_some(), state)),
+            Subject::Notice(notice) => ("notice".to_owned(), demo.render(&notice.kind.message())),
             Subject::RecordKey(key) => ("record's key".to_owned(), format_key(key, state.chosen_ids())),
             Subject::QueryTarget(query) => (format!("key of query {}", query.id), query.key.to_string()),
             Subject::QueryResult(query) => {
@@ -80,6 +85,16 @@ impl Ui {
         }
     }
 
+    /// Copies this node's address, or its ID if the previous key press has copied the address or there is none.
+    fn copy_own_address(&mut self, is_repeated: bool, state: &State) -> Effect {
+        let peer = state.session.peer;
+        let Some(address) = full_address(peer, state).filter(|_| !is_repeated) else {
+            return self.copy(peer.to_base58(), "ID of this node", "");
+        };
+        self.status.copied_peer = Some(peer);
+        self.copy(address.to_string(), "address of this node", "; press = again for its ID")
+    }
+
     /// Returns the effect that copies `text`, and shows a status message. A terminal never confirms a copy, so the
     /// message claims success only after a clipboard program has accepted the text (see `confirm_copy`).
     fn copy(&mut self, text: String, description: &str, hint: &str) -> Effect {
@@ -100,14 +115,15 @@ impl Ui {
     /// Returns what would be copied, given the pane's selected row.
     fn subject<'a>(&'a self, selected: Option<Row>, state: &'a State, demo: &DemoNetwork) -> Option<Subject<'a>> {
         let Some(page) = self.top_page() else { return row_subject(selected?, state) };
-        match page {
-            Page::Peer(peer) | Page::Records(peer) => return Some(Subject::Peer(*peer)),
-            Page::Report { listing: Listing::Id, .. } => return Some(Subject::OwnAddress),
-            Page::Notices => return Some(Subject::Peer(state.session.peer)),
+        match (page, self.valid_page_selection(state, demo)) {
+            (Page::Peer(peer) | Page::Records(peer), _) => return Some(Subject::Peer(*peer)),
+            (Page::Report { listing: Listing::Id, .. }, _) => return Some(Subject::OwnAddress),
+            (&Page::Notice(number), _) | (_, Some(Row::Notice(number))) => {
+                return state.notices.get(number).map(Subject::Notice);
+            }
+            (Page::Notices, _) => return Some(Subject::Peer(state.session.peer)),
+            (_, Some(Row::Peer(peer))) => return Some(Subject::Peer(peer)),
             _ => {}
-        }
-        if let Some(Row::Peer(peer)) = self.valid_page_selection(state, demo) {
-            return Some(Subject::Peer(peer));
         }
         match page {
             Page::Query(id) => state.queries.get(*id).map(|query| {

@@ -326,14 +326,11 @@ fn footer_offers_no_list_keys_without_rows() {
 
 #[test]
 fn second_copy_gives_the_full_address() {
-    let peer = demo_network(30).with_selection(Pane::Peers, Row::Peer(id(3)));
-    let log = press_all(demo_network(30), &[KeyCode::F(5)]);
-    for (mut world, id) in [(peer, id(3)), (log, id(0))] {
-        assert_eq!(world.press(KeyCode::Char('=')), Some(Effect::Copy(id.to_base58())));
-        let Some(Effect::Copy(address)) = world.press(KeyCode::Char('=')) else { panic!("nothing was copied") };
-        assert!(address.starts_with("/memory/") && address.ends_with(&format!("/p2p/{id}")), "{address}");
-        assert_hides(&screen(&world), "copied");
-    }
+    let mut world = demo_network(30).with_selection(Pane::Peers, Row::Peer(id(3)));
+    assert_eq!(world.press(KeyCode::Char('=')), Some(Effect::Copy(id(3).to_base58())));
+    let Some(Effect::Copy(address)) = world.press(KeyCode::Char('=')) else { panic!("nothing was copied") };
+    assert!(address.starts_with("/memory/") && address.ends_with(&format!("/p2p/{}", id(3))), "{address}");
+    assert_hides(&screen(&world), "copied");
 }
 
 #[test]
