@@ -1,5 +1,6 @@
 //! Formats counts, durations, values and untrusted text for display.
 
+mod bits;
 pub mod confusable;
 mod counts;
 mod message;
@@ -8,6 +9,7 @@ mod similar;
 mod text;
 mod time;
 
+pub use bits::format_bits;
 pub use counts::{count_to_f64, format_omitted, format_peer_count, inflect, list_names, pluralize};
 pub use message::Message;
 pub use routing_table::describe_routing_change;

@@ -464,7 +464,7 @@ pub static BINDINGS: &[Binding] = &[
     },
     Binding {
         keys: "/",
-        description: "filter the rows",
+        description: "filter the rows by words in any column",
         scope: Scope::EmptyLine,
         condition: Precondition::Filterable,
         hint: Some(Hint::new("/", HintLabel::Filter)),

@@ -6,6 +6,7 @@ pub(crate) mod lookup;
 pub(super) mod movement;
 pub mod node_list;
 pub mod orders;
+pub(crate) mod peers;
 pub mod requests;
 pub(super) mod rows;
 pub(super) mod sort;
@@ -175,7 +176,7 @@ impl Ui {
     ) -> Rows<'a, ListedRequest<'a>> {
         let filter = Filter::new(self.filter_for(Pane::Requests), state, demo);
         let mut requests = ListedRequest::newest_first(&state.requests, self.navigation.requests_view);
-        requests.retain(|request| filter.matches_request(*request));
+        requests.retain(|request| filter.matches_request(*request, self.now));
         Rows::split_at(requests.into_iter().map(|request| (request.row(), request)), anchor)
     }
 

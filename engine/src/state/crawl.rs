@@ -116,6 +116,16 @@ kadscope_tap::enum_with_words! {
 }
 
 impl Reachability {
+    /// Returns the word on the screen.
+    pub fn label(self) -> &'static str {
+        match self {
+            Self::Responded => "responded",
+            Self::Unresponsive => "silent",
+            Self::Unreachable => "unreachable",
+            Self::Pending => "not queried",
+        }
+    }
+
     /// Returns whether the peer accepted a connection.
     pub fn is_reached(self) -> bool {
         matches!(self, Self::Responded | Self::Unresponsive)

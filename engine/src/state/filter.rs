@@ -13,6 +13,17 @@ pub fn matches_filter(filter: &str, text: &str) -> bool {
     }
 }
 
+/// Returns whether a row matches `pattern` as a whole, or else each of its words. `is_match` checks a row for one term.
+pub fn matches_row<'p>(pattern: &'p str, is_match: impl Fn(&'p str) -> bool) -> bool {
+    let has_words = pattern.trim().contains(char::is_whitespace);
+    is_match(pattern) || (has_words && pattern.split_whitespace().all(is_match))
+}
+
+/// Returns the terms that [`matches_row`] may check.
+pub fn terms(pattern: &str) -> impl Iterator<Item = &str> {
+    std::iter::once(pattern).chain(pattern.split_whitespace().filter(move |word| *word != pattern))
+}
+
 fn contains_lookalike(haystack: &str, needle: &str) -> bool {
     haystack.contains(needle) || confusable::find_confusable(needle, haystack).is_some()
 }

@@ -9,7 +9,7 @@ pub mod reports;
 pub mod tables;
 pub mod turnover;
 
-pub use peer::{Peer, PeerStatus, source_label};
+pub use peer::{Peer, PeerCondition, PeerStatus, source_label};
 
 use std::{
     cmp::Reverse,

@@ -5,7 +5,7 @@
 
 use std::{
     cmp::Reverse,
-    collections::{BTreeSet, BinaryHeap},
+    collections::{BTreeMap, BinaryHeap},
     iter,
 };
 
@@ -18,7 +18,7 @@ use kadscope_engine::{
     state::{
         DemoNetwork, State,
         crawl::{Crawl, CrawledPeer},
-        filter::matches_filter,
+        filter::{matches_filter, matches_row},
     },
 };
 
@@ -76,13 +76,13 @@ impl<'a> CrawlList<'a> {
         // reach.
         let claims =
             state.peers.filter_candidates().take_while(|_| !filter.is_empty()).map(|peer| (peer.id, &peer.name));
-        let named: BTreeSet<usize> = claims
+        let names: BTreeMap<usize, &str> = claims
             .chain([(state.session.peer, &state.name)])
-            .filter(|(_, name)| name.as_ref().is_some_and(|name| matches_filter(filter, name)))
-            .filter_map(|(peer, _)| crawl.index_of(&peer))
+            .filter_map(|(peer, name)| Some((crawl.index_of(&peer)?, name.as_deref()?)))
             .collect();
         for (index, peer) in crawl.peers.iter().enumerate() {
-            if list.matches(peer, filter, demo) || named.contains(&index) {
+            let matches_name = |term| names.get(&index).is_some_and(|name| matches_filter(term, name));
+            if filter.is_empty() || matches_row(filter, |term| list.matches(peer, term, demo) || matches_name(term)) {
                 list.entries.push(RankedPeer { rank: list.rank(peer), index });
             }
         }
@@ -91,7 +91,7 @@ impl<'a> CrawlList<'a> {
 
     /// Returns whether the filter occurs in the peer's ID, name, agent, reachability or failure.
     fn matches(&self, crawled: &CrawledPeer, filter: &str, demo: &DemoNetwork) -> bool {
-        filter.is_empty()
+        matches_filter(filter, crawled.reachability.label())
             || matches_filter(filter, crawled.reachability.word())
             || matches_filter(filter, crawled.reachability.said())
             || (crawled.peer == self.crawl.local_peer && matches_filter(filter, "this node"))

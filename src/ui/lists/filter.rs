@@ -2,29 +2,77 @@
 
 use std::{cell::RefCell, collections::HashMap};
 
-use super::{requests::ListedRequest, value_prefix};
+use super::{
+    peers::{found_by, is_pending, why_undialable},
+    requests::ListedRequest,
+    value_prefix,
+};
 use kadscope_engine::{
     command::parse_key,
     dht::{
-        Key, PeerId, hex,
+        Cause, KEY_BITS, Key, PeerId, Reply, Timestamp, hex,
         name::{display_key, format_short_address, possible_peer_id},
         short_id,
     },
-    format::Message,
+    format::{Message, format_bits},
     state::{
         DemoNetwork, Peer, PeerStatus, Query, State,
-        filter::matches_filter,
-        peers::source_label,
-        records::RecordEntry,
-        requests::{SentRequest, SentStatus},
+        filter::{matches_filter, matches_row, terms},
+        peers::{PeerCondition, source_label},
+        records::{RecordEntry, format_record_origin},
+        requests::SentStatus,
     },
 };
 
 /// The minimum length of a pattern that `matches_name` compares with the whole peer ID. Shorter patterns are compared
 /// only with the short ID on the screen, because they would match the hidden part of many IDs by chance.
 const MIN_WHOLE_ID_PATTERN: usize = 7;
+/// The fewest bits that are compared with the hashes of demo nodes. Fewer would be part of a name such as `n10`.
+const MIN_HASH_BITS: usize = 4;
 
+/// A pattern that a row matches as a whole, or word by word in any of its columns.
 pub(crate) struct Filter<'a> {
+    pattern: &'a str,
+    terms: Vec<Term<'a>>,
+}
+
+impl<'a> Filter<'a> {
+    pub(crate) fn new(pattern: &'a str, state: &'a State, demo: &'a DemoNetwork) -> Self {
+        Self { pattern, terms: terms(pattern).map(|term| Term::new(term, state, demo)).collect() }
+    }
+
+    fn matches(&self, is_match: impl Fn(&Term<'a>) -> bool) -> bool {
+        let is_term_match = |text: &str| self.terms.iter().find(|term| term.pattern == text).is_some_and(&is_match);
+        self.pattern.is_empty() || matches_row(self.pattern, is_term_match)
+    }
+
+    pub(crate) fn matches_peer(&self, peer: &Peer) -> bool {
+        self.matches(|term| term.matches_peer(peer))
+    }
+
+    pub(crate) fn matches_query(&self, query: &Query) -> bool {
+        self.matches(|term| term.matches_query(query))
+    }
+
+    pub(super) fn matches_record(&self, record: &RecordEntry) -> bool {
+        self.matches(|term| term.matches_record(record))
+    }
+
+    pub(super) fn matches_request(&self, request: ListedRequest, now: Timestamp) -> bool {
+        self.matches(|term| term.matches_request(request, now))
+    }
+
+    pub(in crate::ui) fn matches_message(&self, message: &Message) -> bool {
+        self.matches(|term| term.matches_message(message))
+    }
+
+    pub(super) fn matches_name(&self, peer: &PeerId) -> bool {
+        self.matches(|term| term.matches_name(peer))
+    }
+}
+
+/// A whole pattern, or one of its words.
+struct Term<'a> {
     pattern: &'a str,
     /// The key that the pattern would stand for in a command, such as the multihash of a CID.
     key: Option<Key>,
@@ -36,28 +84,49 @@ pub(crate) struct Filter<'a> {
     peer_matches: RefCell<HashMap<PeerId, bool>>,
 }
 
-impl<'a> Filter<'a> {
-    pub(crate) fn new(pattern: &'a str, state: &'a State, demo: &'a DemoNetwork) -> Self {
+impl<'a> Term<'a> {
+    fn new(pattern: &'a str, state: &'a State, demo: &'a DemoNetwork) -> Self {
         let key = if pattern.is_empty() { None } else { parse_key(pattern, state.chosen_ids()) };
         Self { pattern, key, node: demo.peer_by_name(pattern), state, demo, peer_matches: RefCell::default() }
     }
 
-    pub(crate) fn matches_peer(&self, peer: &Peer) -> bool {
+    fn matches_peer(&self, peer: &Peer) -> bool {
         let mut sources = peer.sources.iter().flat_map(|via| [via.word(), source_label(*via)]);
         let matches_decimal_id = self.demo.has_decimal_ids && self.matches_text(&self.demo.shown_name(&peer.id));
         self.matches_text(&peer.base58_id)
             || matches_decimal_id
             || self.demo.name(&peer.id).iter().chain(&peer.name).chain(&peer.agent).any(|text| self.matches_text(text))
             || self.matches_status_of(peer)
+            || self.matches_text(found_by(peer, self.demo))
             || sources.any(|label| label.eq_ignore_ascii_case(self.pattern))
             || self.matches_address_of(peer)
+            || why_undialable(peer, self.state).is_some_and(|reason| self.matches_text(&reason))
+            || self.matches_place_of(peer)
             || self.node == Some(peer.id)
     }
 
     fn matches_status_of(&self, peer: &Peer) -> bool {
-        let matches_unreachable = peer.status == PeerStatus::Unreachable && self.matches_text("unreachable");
-        let matches_left = peer.has_left() && self.matches_text("left");
-        self.matches_text(peer.status.word()) || matches_unreachable || matches_left
+        let condition = peer.condition();
+        let is_shown_as_silent = peer.status == PeerStatus::Connected && condition == Some(PeerCondition::Silent);
+        let words = [
+            condition.map(PeerCondition::word),
+            (!is_shown_as_silent).then(|| peer.status.word()),
+            (peer.status == PeerStatus::Unreachable).then_some("unreachable"),
+            peer.kademlia_protocol().filter(|_| peer.is_server == Some(false)),
+            (peer.is_server == Some(false) && !peer.is_foreign_server).then_some("client"),
+        ];
+        words.into_iter().flatten().any(|word| self.matches_text(word))
+    }
+
+    /// Matches a peer's bucket, or the start of its hash in a demo.
+    fn matches_place_of(&self, peer: &Peer) -> bool {
+        if let Some(number) = self.pattern.strip_prefix('#') {
+            return peer.is_in_table && (number.is_empty() || number.parse() == Ok(peer.cpl));
+        }
+        let has_hashes = self.demo.exists() && self.demo.ids.is_none();
+        let is_hash = has_hashes && self.pattern.len() >= MIN_HASH_BITS && self.pattern.starts_with(['0', '1']);
+        (is_hash && format_bits(peer.position.bytes(), KEY_BITS).starts_with(self.pattern))
+            || (is_pending(&peer.id, peer.cpl, self.state) && self.matches_text("pending"))
     }
 
     fn matches_address_of(&self, peer: &Peer) -> bool {
@@ -73,44 +142,58 @@ impl<'a> Filter<'a> {
         })
     }
 
-    pub(crate) fn matches_query(&self, query: &Query) -> bool {
-        self.matches_text(query.verb())
+    fn matches_query(&self, query: &Query) -> bool {
+        let action = if query.kind.is_provide() { "announced to" } else { "stored on" };
+        let words = [
+            Some(query.verb()),
+            (query.store_requests > 0).then_some(action),
+            (query.failures > 0).then_some("failed"),
+            (query.cause == Cause::Automatic).then_some("automatic"),
+            query.call.as_ref().and_then(|call| call.source.as_deref()),
+        ];
+        words.into_iter().flatten().any(|word| self.matches_text(word))
             || query.id.to_string() == self.pattern
             || self.matches_key(&query.key)
             || query.format_result().is_some_and(|result| self.matches_message(&result))
     }
 
-    pub(super) fn matches_record(&self, record: &RecordEntry) -> bool {
+    fn matches_record(&self, record: &RecordEntry) -> bool {
+        let provider = record.identity.provider();
         let replacer = record.replacement.as_ref().map(|replacement| replacement.publisher);
-        let peers = [record.identity.provider(), record.publisher, record.sender(), replacer];
-        self.matches_text(record.origin().word())
+        let peers = [provider, record.publisher, record.sender(), replacer];
+        let words = [
+            Some(record.origin().word()),
+            provider.map(|_| "provided by"),
+            replacer.map(|_| "replaced by"),
+            self.state.is_unsent(record).then_some("not sent"),
+        ];
+        words.into_iter().flatten().any(|word| self.matches_text(word))
+            || self.matches_text(&format_record_origin(record.origin(), record.sender().map(|_| "")))
+            || (provider.is_none() && self.pattern.trim_end_matches(" B").parse() == Ok(record.size))
             || self.matches_key(&record.identity.key)
             || record.value.as_deref().is_some_and(|value| self.matches_bytes(value_prefix(value)))
             || peers.iter().flatten().any(|peer| self.matches_name(peer))
     }
 
-    pub(super) fn matches_request(&self, request: ListedRequest) -> bool {
-        let matches_result = || match request {
-            ListedRequest::In(request) => request.reply.is_some_and(|reply| self.matches_text(reply.word())),
-            ListedRequest::Out(SentRequest { status: SentStatus::Failed(failure), .. }) => {
-                self.matches_text(&format!("failed {failure}"))
-            }
-            ListedRequest::Out(_) => false,
+    fn matches_request(&self, request: ListedRequest, now: Timestamp) -> bool {
+        let outcome = match request {
+            ListedRequest::In(request) => request.reply.map(Reply::word),
+            ListedRequest::Out(request) => matches!(request.status, SentStatus::Failed(_)).then_some("failed"),
         };
         self.matches_text(request.kind().word())
-            || matches_result()
+            || outcome.is_some_and(|word| self.matches_text(word))
+            || self.matches_text(&request.result(self.state, now).0)
             || request.key(self.state).is_some_and(|key| self.matches_key(key))
             || self.matches_name(request.peer())
     }
 
-    pub(in crate::ui) fn matches_message(&self, message: &Message) -> bool {
-        self.pattern.is_empty()
-            || self.matches_text(&self.demo.render(&self.state.label_key_in(message)))
+    fn matches_message(&self, message: &Message) -> bool {
+        self.matches_text(&self.demo.render(&self.state.label_key_in(message)))
             || message.key().is_some_and(|key| self.matches_key(key))
             || message.mentions().any(|(_, peer)| self.matches_name(&peer))
     }
 
-    pub(super) fn matches_name(&self, peer: &PeerId) -> bool {
+    fn matches_name(&self, peer: &PeerId) -> bool {
         *self.peer_matches.borrow_mut().entry(*peer).or_insert_with(|| {
             let id = if self.pattern.len() < MIN_WHOLE_ID_PATTERN { short_id(peer) } else { peer.to_base58() };
             let matches_you = *peer == self.state.session.peer && self.pattern == "you";

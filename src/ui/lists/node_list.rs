@@ -1,6 +1,11 @@
 //! The sorted and filtered list of demo nodes.
 
-use std::{collections::HashSet, iter, sync::Arc, time::Duration};
+use std::{
+    collections::{HashMap, HashSet},
+    iter,
+    sync::Arc,
+    time::Duration,
+};
 
 use strum::VariantArray;
 
@@ -16,7 +21,10 @@ use kadscope_engine::{
     dht::{Key, Kind, PeerId, Position, QueryId, Timestamp},
     event::{NodeIndex, RecordKind},
     state::{
-        DemoNetwork, Queries, Query, State, crawl::Crawl, demo::DistanceOrder, filter::matches_filter,
+        DemoNetwork, Queries, Query, State,
+        crawl::Crawl,
+        demo::DistanceOrder,
+        filter::{matches_filter, matches_row, terms},
         queries::lookup::PeerStage,
     },
 };
@@ -277,19 +285,17 @@ impl<'a> NodeList<'a> {
     }
 
     fn compute_order(&self, params: OrderParams, ui: &Ui, state: &State) -> NodeOrder {
-        let marked = self.marked_as(&params.filter, ui, state);
+        let marked: HashMap<&str, _> =
+            terms(&params.filter).map(|term| (term, self.marked_as(term, ui, state))).collect();
+        let is_match = |index: NodeIndex, term: &str| {
+            self.demo.nodes[index].matches_filter(&self.demo.node_name(index), term)
+                || marked[term].contains(&index)
+                || matches_filter(term, &self.demo.shown_node_name(index))
+                || self.demo.peer_by_name(term) == Some(self.demo.nodes[index].peer)
+        };
         let node_count = self.demo.nodes.len();
-        let mut node_by_row: Vec<_> = self
-            .demo
-            .nodes
-            .indices()
-            .filter(|index| {
-                marked.contains(index)
-                    || self.demo.nodes[*index].matches_filter(&self.demo.node_name(*index), &params.filter)
-                    || matches_filter(&params.filter, &self.demo.shown_node_name(*index))
-                    || self.demo.peer_by_name(&params.filter) == Some(self.demo.nodes[*index].peer)
-            })
-            .collect();
+        let mut node_by_row: Vec<_> = self.demo.nodes.indices().collect();
+        node_by_row.retain(|index| matches_row(&params.filter, |term| is_match(*index, term)));
         node_by_row.sort_by_cached_key(|index| self.rank(*index));
 
         let mut row_by_node = vec![None; node_count];

@@ -80,12 +80,15 @@ pub struct ListOrders {
 }
 
 impl ListOrders {
-    /// Sorts `peers` by the chosen column. They must be passed in order of status. When sorting by bucket or ping time,
-    /// peers that have none come last in both directions.
+    /// Sorts `peers` by the chosen column. They must be passed in order of status. Peers without a name, bucket or
+    /// ping time come last in both directions.
     pub(super) fn sort_peers(self, peers: &mut [&Peer], demo: &DemoNetwork) {
         match self.peers.column {
             PeerColumn::Status => {}
-            PeerColumn::Name => peers.sort_by_cached_key(|peer| (demo.index_at(&peer.position), name_suffix(peer))),
+            PeerColumn::Name => peers.sort_by_cached_key(|peer| {
+                let name = peer.name.as_deref().map(str::to_lowercase);
+                (name.is_none(), name, demo.index_at(&peer.position), name_suffix(peer))
+            }),
             PeerColumn::Bucket => peers.sort_by_cached_key(|peer| u16::MAX - peer.cpl),
             PeerColumn::Ping => peers.sort_by_cached_key(|peer| peer.current_rtt().unwrap_or(Duration::MAX)),
         }
@@ -93,7 +96,8 @@ impl ListOrders {
         match self.peers.column {
             PeerColumn::Bucket => peers.sort_by_key(|peer| !peer.is_in_table),
             PeerColumn::Ping => peers.sort_by_key(|peer| peer.current_rtt().is_none()),
-            PeerColumn::Status | PeerColumn::Name => {}
+            PeerColumn::Name => peers.sort_by_key(|peer| peer.name.is_none()),
+            PeerColumn::Status => {}
         }
     }
 

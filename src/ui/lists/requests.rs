@@ -1,17 +1,21 @@
 //! Merges incoming and outgoing requests into one list.
 
-use std::cmp::Reverse;
+use std::{cmp::Reverse, time::Duration};
 
 use strum::VariantArray;
 
 use super::rows::Row;
 use kadscope_engine::{
-    dht::{Key, PeerId, RpcKind, Timestamp},
+    dht::{Key, PeerId, Reply, RpcKind, Timestamp},
+    format::pluralize,
     state::{
         RequestLog, State,
-        requests::{ReceivedRequest, SentRequest},
+        requests::{ReceivedRequest, SentRequest, SentStatus},
     },
 };
+
+/// A request that is still open after this time will get no result, because its query has ended.
+const MAX_WAIT: Duration = Duration::from_secs(60);
 
 /// What the Requests pane lists.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default, VariantArray)]
@@ -87,4 +91,67 @@ impl<'a> ListedRequest<'a> {
             Self::Out(request) => request.key.as_ref().or_else(|| Some(&state.queries.get(request.query?)?.key)),
         }
     }
+
+    /// Returns what has become of the request.
+    pub(crate) fn result(self, state: &State, now: Timestamp) -> (String, ResultKind) {
+        let request = match self {
+            Self::In(request) if returns_own_value(state, request) => return ("kept yours".into(), ResultKind::Void),
+            Self::In(request) => return request.reply.map_or((String::new(), ResultKind::Void), describe_reply),
+            Self::Out(request) => request,
+        };
+
+        match &request.status {
+            SentStatus::Dialing | SentStatus::Waiting { .. } if now.since(request.at) > MAX_WAIT => {
+                ("no result".into(), ResultKind::Void)
+            }
+            SentStatus::Dialing => ("connecting".into(), ResultKind::Open),
+            SentStatus::Waiting { .. } => ("waiting".into(), ResultKind::Open),
+            SentStatus::Announced => ("announced".into(), ResultKind::Record),
+            SentStatus::Responded { .. } if request.kind == RpcKind::PutValue => {
+                ("acknowledged".into(), ResultKind::Record)
+            }
+            SentStatus::Responded { reply, peer_count, .. } => {
+                describe_reply(reply.unwrap_or(Reply::Closer(*peer_count)))
+            }
+            SentStatus::Failed(failure) => (format!("× {failure}"), ResultKind::Failed),
+            SentStatus::NotSent if matches!(request.kind, RpcKind::PutValue | RpcKind::AddProvider) => {
+                ("× not sent".into(), ResultKind::Failed)
+            }
+            SentStatus::NotSent => ("not sent: lookup ended".into(), ResultKind::Void),
+        }
+    }
+}
+
+/// The kinds of results, each of which has its own color.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(crate) enum ResultKind {
+    Open,
+    /// A record was returned or stored.
+    Record,
+    Plain,
+    /// The request had no effect.
+    Void,
+    Failed,
+}
+
+fn describe_reply(reply: Reply) -> (String, ResultKind) {
+    match reply {
+        Reply::Value => ("value".into(), ResultKind::Record),
+        Reply::Providers(count) => (pluralize(count, "provider"), ResultKind::Record),
+        Reply::Closer(0) => ("no referrals".into(), ResultKind::Plain),
+        Reply::Closer(count) => (pluralize(count, "referral"), ResultKind::Plain),
+        Reply::Stored => ("stored".into(), ResultKind::Record),
+        Reply::Refused => ("refused".into(), ResultKind::Failed),
+        Reply::Ignored => ("ignored".into(), ResultKind::Void),
+        Reply::Passed => ("passed to program".into(), ResultKind::Plain),
+    }
+}
+
+/// Returns whether `request` asked this node to store a value that it had published itself. libp2p-kad acknowledges
+/// such a request, but keeps its own copy.
+pub(crate) fn returns_own_value(state: &State, request: &ReceivedRequest) -> bool {
+    let record = request.key.as_ref().and_then(|key| state.records.find_value(key));
+    request.kind == RpcKind::PutValue
+        && request.reply == Some(Reply::Ignored)
+        && record.is_some_and(|record| record.publisher == Some(state.session.peer))
 }

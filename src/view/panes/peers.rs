@@ -12,7 +12,13 @@ use ratatui::{
 
 use super::queries::{incoming, lone};
 use crate::{
-    ui::{Pane, Row, RowAnchor, Sort, lists::orders::PeerColumn},
+    ui::{
+        Pane, Row, RowAnchor, Sort,
+        lists::{
+            orders::PeerColumn,
+            peers::{found_by, is_pending, why_undialable},
+        },
+    },
     view::{
         Scene,
         widgets::{
@@ -31,15 +37,11 @@ use crate::{
 };
 use kadscope_engine::{
     dht::{
-        Entry, LISTEN_TIMEOUT, Mode, Multiaddr, Obstacle, PeerId, TAIL, Timestamp, Via, is_reachable_from_outside,
-        short_id,
+        Entry, LISTEN_TIMEOUT, Mode, Multiaddr, Obstacle, PeerId, TAIL, Timestamp, is_reachable_from_outside, short_id,
     },
     event::{IDENTIFY_TIMEOUT, Warning},
     format::count_to_f64,
-    state::{
-        Peer, PeerStatus, Query,
-        peers::{MAX_FILTERED_PEERS, source_label},
-    },
+    state::{Peer, PeerStatus, Query, peers::MAX_FILTERED_PEERS},
 };
 
 /// The time that a newly selected node takes to report its existing connections. A peer that seems to connect within
@@ -58,7 +60,7 @@ const BUCKET_WIDTH: usize = "pending".len();
 /// How readily a narrow title drops the count of connected peers. See [`Part::expendability`].
 const CONNECTED_EXPENDABILITY: u8 = 3;
 const HIDDEN_FIRST: &[&str] =
-    &["since", "chart", "TTL", "mDNS", "agent", "seen", "bucket", "found by", "ping", "address"];
+    &["chart", "TTL", "mDNS", "agent", "since", "seen", "bucket", "found by", "ping", "address"];
 /// The order in which a narrow table drops its columns in a demo. `agent` and `found by` go earlier than usual, because
 /// they are the same for all demo nodes.
 const HIDDEN_FIRST_IN_DEMO: &[&str] =
@@ -310,18 +312,22 @@ pub(crate) fn draw_table(canvas: &mut Canvas, area: Rect, scene: &Scene, pane: P
     let sort = if pane == Pane::Peers { ui.orders().peers } else { Sort::default() };
     let status_title = status_title(is_detailed, sort.is_ascending(PeerColumn::Status));
     let distance_width = demo.ids.map_or(0, |ids| usize::from(ids.bits()) + " = 255".len());
+    let (id_column, name_column) = match claimed_width {
+        0 => (Column::text("peer").sorts(sort, PeerColumn::Name), Column::text("name")),
+        _ => (Column::text("peer"), Column::text("name").sorts(sort, PeerColumn::Name)),
+    };
 
     Columns::<PeerRow>::new()
         .with(Column::text("status").title(status_title).width(status_width), |row, _| {
             let label = StatusLabel::for_peer(scene, &row.id);
             if is_detailed { label.to_line() } else { Line::styled(label.glyph, label.style) }
         })
-        .with(Column::text("peer").sorts(sort, PeerColumn::Name).width(name_width).up_to(name_width + 1), |row, _| {
+        .with(id_column.width(name_width).up_to(name_width + 1), |row, _| {
             let is_active = active_peers.contains(&row.id) || has_request_in_flight(scene, &row.id);
             let style = if is_active { theme.active.patch(theme.strong) } else { Style::new() };
             Line::styled(names::id(scene, &row.id), style)
         })
-        .with(Column::text("name").width(claimed_width).only_if(claimed_width > 0), |row, _| row.peer?.name.clone())
+        .with(name_column.width(claimed_width).only_if(claimed_width > 0), |row, _| row.peer?.name.clone())
         .with(Column::text("ID").width(TAIL).up_to(TAIL + 1).only_if(is_demo && is_detailed), |row, _| {
             quiet(short_id(&row.id))
         })
@@ -336,7 +342,7 @@ pub(crate) fn draw_table(canvas: &mut Canvas, area: Rect, scene: &Scene, pane: P
             },
         )
         .with(Column::text("found by").width(9).up_to(10).only_if(!is_demo || is_detailed), |row, _| {
-            row.peer.map(|peer| found_by(scene, peer))
+            row.peer.map(|peer| Line::styled(found_by(peer, demo), theme.quiet))
         })
         .with(Column::text("address").width(address_width).up_to(max_address_width).only_if(has_addresses), |row, _| {
             row.peer.map(|peer| if is_detailed { full_address(scene, peer) } else { short_address(scene, peer) })
@@ -393,7 +399,7 @@ fn id_width(scene: &Scene) -> usize {
 /// Returns the width of the column for the names that peers claim, or 0 if none of `peers` claims a name.
 fn claimed_name_width(peers: &[&Peer]) -> usize {
     let names = peers.iter().filter_map(|peer| peer.name.as_deref());
-    names.map(|name| text::width(name).clamp("name".len(), MAX_CLAIMED_NAME_WIDTH)).max().unwrap_or(0)
+    names.map(|name| text::width(name).clamp(text::width("name▲"), MAX_CLAIMED_NAME_WIDTH)).max().unwrap_or(0)
 }
 
 /// Returns the minimum and maximum width of the address column. The column is hidden if its minimum does not fit.
@@ -444,22 +450,11 @@ fn has_request_in_flight(scene: &Scene, peer: &PeerId) -> bool {
 /// if the peer is not in the routing table.
 fn bucket(scene: &Scene, row: &PeerRow) -> Line<'static> {
     let entries = scene.state.buckets.get(row.cpl).map_or(&[][..], |bucket| &bucket.entries);
-    if scene.state.buckets.pending(row.cpl).is_some_and(|pending| pending.peer == row.id) {
+    if is_pending(&row.id, row.cpl, scene.state) {
         return Line::styled("pending", scene.theme.active);
     }
     let is_in_table = entries.iter().any(|entry| entry.peer == row.id);
     Line::styled(if is_in_table { format!("#{}", row.cpl) } else { "–".to_owned() }, scene.theme.quiet)
-}
-
-fn found_by(scene: &Scene, peer: &Peer) -> Line<'static> {
-    let word = match peer.primary_source() {
-        _ if peer.is_temporary() => "temporary",
-        _ if scene.demo.guests.contains(&peer.id) => "guest",
-        Some(Via::Mdns) if peer.is_mdns_expired => "stale",
-        Some(via) => source_label(via),
-        None => "",
-    };
-    Line::styled(word, scene.theme.quiet)
 }
 
 fn agent(scene: &Scene, peer: &Peer) -> String {
@@ -504,20 +499,9 @@ pub(crate) fn is_unidentified(scene: &Scene, peer: &Peer) -> bool {
         && peer.connected_at.is_some_and(had_enough_time)
 }
 
-/// Returns why none of a peer's addresses can be dialed, if that is the case.
-fn why_undialable(scene: &Scene, peer: &Peer) -> Option<String> {
-    if let Some(way) = peer.unsupported_transport() {
-        return Some(format!("only {way}"));
-    }
-    if !peer.addresses.is_empty() {
-        return None;
-    }
-    Some(scene.state.mdns.announcements.get(&peer.id)?.unusable?.to_string())
-}
-
 /// Returns a peer's first dialable multiaddr, and how many more it has.
 fn full_address(scene: &Scene, peer: &Peer) -> String {
-    why_undialable(scene, peer).unwrap_or_else(|| match (dialable_address(peer), peer.addresses.len()) {
+    why_undialable(peer, scene.state).unwrap_or_else(|| match (dialable_address(peer), peer.addresses.len()) {
         (None, _) => String::new(),
         (Some(address), 1) => address.to_string(),
         (Some(address), count) => format!("{address} +{}", count - 1),
@@ -527,7 +511,7 @@ fn full_address(scene: &Scene, peer: &Peer) -> String {
 /// Returns a peer's IP address or host name.
 fn short_address(scene: &Scene, peer: &Peer) -> String {
     let address = dialable_address(peer).or(peer.inbound_address.as_ref());
-    why_undialable(scene, peer)
+    why_undialable(peer, scene.state)
         .or_else(|| local_port(scene, peer).map(|port| format!("localhost:{port}")))
         .unwrap_or_else(|| match address.and_then(|address| address.iter().next()) {
             Some(Protocol::Ip4(ip)) => ip.to_string(),

@@ -5,20 +5,8 @@ use std::ops::Range;
 use ratatui::text::Span;
 
 use crate::view::Theme;
-use kadscope_engine::dht::{IdSpace, KEY_BITS, Position};
-
-/// Formats the first `count` bits of a hash in groups of four.
-pub(crate) fn format_bits(hash: &[u8; 32], count: u16) -> String {
-    let mut text = String::new();
-    for index in 0..count.min(KEY_BITS) {
-        if index > 0 && index % 4 == 0 {
-            text.push(' ');
-        }
-        let is_set = hash[usize::from(index / 8)] & (0x80 >> (index % 8)) != 0;
-        text.push(if is_set { '1' } else { '0' });
-    }
-    text
-}
+use kadscope_engine::dht::{IdSpace, Position};
+pub(crate) use kadscope_engine::format::format_bits;
 
 /// Returns the number of columns that [`format_bits`] needs for `count` bits.
 pub(crate) fn width(count: u16) -> usize {
@@ -78,6 +66,7 @@ pub(crate) fn format_range(position: &Position, bits: Range<usize>) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use kadscope_engine::dht::KEY_BITS;
 
     #[test]
     fn bits_are_grouped_by_four() {

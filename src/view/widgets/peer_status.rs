@@ -4,7 +4,10 @@ use super::{frame::Legend, text};
 use crate::view::Scene;
 use kadscope_engine::{
     dht::{Multiaddr, PeerId, Way},
-    state::{Peer, PeerStatus, peers::mdns::ReceivedAnnouncement},
+    state::{
+        Peer, PeerStatus,
+        peers::{PeerCondition, mdns::ReceivedAnnouncement},
+    },
 };
 use ratatui::{
     style::Style,
@@ -34,15 +37,16 @@ impl StatusLabel {
     /// Returns the label that every pane gives a peer.
     pub(crate) fn for_peer(scene: &Scene, id: &PeerId) -> Self {
         let theme = scene.theme;
-        match scene.state.peers.get(id) {
-            Some(peer) if peer.is_foreign_server && peer.status == PeerStatus::Connected => {
-                Self { glyph: "≠", word: "other DHT", style: theme.active }
-            }
-            Some(peer) if peer.has_left() => Self { glyph: "×", word: "left", style: theme.quiet },
-            Some(peer) if peer.is_silent() => Self { glyph: "∅", word: "silent", style: theme.active },
-            Some(peer) if peer.is_only_mentioned() => Self { glyph: "·", word: "mentioned", style: theme.quiet },
-            _ => Self::new(scene, status(scene, id)),
-        }
+        let Some(condition) = scene.state.peers.get(id).and_then(Peer::condition) else {
+            return Self::new(scene, status(scene, id));
+        };
+        let (glyph, style) = match condition {
+            PeerCondition::OtherDht => ("≠", theme.active),
+            PeerCondition::Left => ("×", theme.quiet),
+            PeerCondition::Silent => ("∅", theme.active),
+            PeerCondition::Mentioned => ("·", theme.quiet),
+        };
+        Self { glyph, word: condition.word(), style }
     }
 
     /// Returns the label of an entry in another peer's routing table. The peer may be unknown to this node.

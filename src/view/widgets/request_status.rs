@@ -1,23 +1,23 @@
 //! The direction, key and result of a request, as every list of requests shows them.
 
-use std::time::Duration;
-
-use ratatui::text::{Line, Span};
+use ratatui::{
+    style::Style,
+    text::{Line, Span},
+};
 
 use super::{
     columns::{Column, Columns, KeyText},
     names::{self, Label},
     text,
 };
-use crate::{ui::lists::requests::ListedRequest, view::Scene};
-use kadscope_engine::{
-    dht::{Key, PeerId, Reply, RpcKind, TAIL, name},
-    format::pluralize,
-    state::requests::{ReceivedRequest, SentRequest, SentStatus},
+use crate::{
+    ui::lists::requests::{ListedRequest, ResultKind},
+    view::Scene,
 };
-
-/// A request that is still open after this time will get no result, because its query has ended.
-const MAX_WAIT: Duration = Duration::from_secs(60);
+use kadscope_engine::{
+    dht::{Key, PeerId, TAIL, name},
+    state::requests::{SentRequest, SentStatus},
+};
 
 /// Whether a list of requests has a column for the peer that sent or received each request.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -75,52 +75,13 @@ pub(crate) fn format_key(scene: &Scene, key: &Key, width: usize) -> String {
 
 fn result(scene: &Scene, request: ListedRequest) -> Span<'static> {
     let theme = scene.theme;
-    let request = match request {
-        ListedRequest::In(request) if returns_own_value(scene, request) => {
-            return Span::styled("kept yours", theme.quiet);
-        }
-        ListedRequest::In(request) => return request.reply.map(|reply| reply_span(scene, reply)).unwrap_or_default(),
-        ListedRequest::Out(request) => request,
+    let (result, kind) = request.result(scene.state, scene.now);
+    let style = match kind {
+        ResultKind::Open => theme.active,
+        ResultKind::Record => theme.mark,
+        ResultKind::Plain => Style::new(),
+        ResultKind::Void => theme.quiet,
+        ResultKind::Failed => theme.bad,
     };
-
-    match &request.status {
-        SentStatus::Dialing | SentStatus::Waiting { .. } if scene.now.since(request.at) > MAX_WAIT => {
-            Span::styled("no result", theme.quiet)
-        }
-        SentStatus::Dialing => Span::styled("connecting", theme.active),
-        SentStatus::Waiting { .. } => Span::styled("waiting", theme.active),
-        SentStatus::Announced => Span::styled("announced", theme.mark),
-        SentStatus::Responded { .. } if request.kind == RpcKind::PutValue => Span::styled("acknowledged", theme.mark),
-        SentStatus::Responded { reply, peer_count, .. } => {
-            reply_span(scene, reply.unwrap_or(Reply::Closer(*peer_count)))
-        }
-        SentStatus::Failed(failure) => Span::styled(format!("× {}", text::escape(&failure.to_string())), theme.bad),
-        SentStatus::NotSent if matches!(request.kind, RpcKind::PutValue | RpcKind::AddProvider) => {
-            Span::styled("× not sent", theme.bad)
-        }
-        SentStatus::NotSent => Span::styled("not sent: lookup ended", theme.quiet),
-    }
-}
-
-/// Returns whether `request` asked this node to store a value that it had published itself. libp2p-kad acknowledges
-/// such a request, but keeps its own copy.
-pub(crate) fn returns_own_value(scene: &Scene, request: &ReceivedRequest) -> bool {
-    let record = request.key.as_ref().and_then(|key| scene.state.records.find_value(key));
-    request.kind == RpcKind::PutValue
-        && request.reply == Some(Reply::Ignored)
-        && record.is_some_and(|record| record.publisher == Some(scene.state.session.peer))
-}
-
-fn reply_span(scene: &Scene, reply: Reply) -> Span<'static> {
-    let theme = scene.theme;
-    match reply {
-        Reply::Value => Span::styled("value", theme.mark),
-        Reply::Providers(count) => Span::styled(pluralize(count, "provider"), theme.mark),
-        Reply::Closer(0) => Span::raw("no referrals"),
-        Reply::Closer(count) => Span::raw(pluralize(count, "referral")),
-        Reply::Stored => Span::styled("stored", theme.mark),
-        Reply::Refused => Span::styled("refused", theme.bad),
-        Reply::Ignored => Span::styled("ignored", theme.quiet),
-        Reply::Passed => Span::raw("passed to program"),
-    }
+    Span::styled(text::escape(&result).into_owned(), style)
 }

@@ -37,6 +37,16 @@ kadscope_tap::enum_with_words! {
     }
 }
 
+kadscope_tap::enum_with_words! {
+    /// What the lists say about a peer in place of its [`PeerStatus`].
+    pub enum PeerCondition(word) {
+        OtherDht = "other DHT",
+        Left = "left",
+        Silent = "silent",
+        Mentioned = "mentioned",
+    }
+}
+
 /// A peer's role in this DHT, according to its identify message.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(super) enum Role {
@@ -221,6 +231,18 @@ impl Peer {
         let is_ip = host.tag().starts_with("ip");
         let is_advertised = self.addresses.iter().any(|address| address.iter().next().as_ref() == Some(&host));
         is_ip && !self.addresses.is_empty() && !is_advertised
+    }
+
+    pub fn condition(&self) -> Option<PeerCondition> {
+        if self.is_foreign_server && self.status == PeerStatus::Connected {
+            Some(PeerCondition::OtherDht)
+        } else if self.has_left() {
+            Some(PeerCondition::Left)
+        } else if self.is_silent() {
+            Some(PeerCondition::Silent)
+        } else {
+            self.is_only_mentioned().then_some(PeerCondition::Mentioned)
+        }
     }
 
     /// Returns whether a response contained the peer, but this node has neither heard from it nor failed to reach it.

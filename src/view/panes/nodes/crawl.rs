@@ -171,13 +171,14 @@ fn agent(scene: &Scene, crawl: &Crawl, crawled: &CrawledPeer) -> Line<'static> {
 /// Returns whether a peer was reached, as a glyph and a word.
 pub(crate) fn reach_label(scene: &Scene, crawl: &Crawl, crawled: &CrawledPeer) -> Line<'static> {
     let theme = scene.theme;
+    let label = crawled.reachability.label();
     let (glyph, word, style) = match crawled.reachability {
         _ if crawled.peer == scene.state.session.peer => ("@", "this node", theme.strong_accent),
         _ if crawled.peer == crawl.local_peer => ("@", "crawler", theme.strong),
-        Reachability::Responded => ("●", "responded", theme.good),
-        Reachability::Unresponsive => ("∅", "silent", theme.active),
-        Reachability::Unreachable => ("×", "unreachable", theme.bad),
-        Reachability::Pending => ("…", "not queried", theme.quiet),
+        Reachability::Responded => ("●", label, theme.good),
+        Reachability::Unresponsive => ("∅", label, theme.active),
+        Reachability::Unreachable => ("×", label, theme.bad),
+        Reachability::Pending => ("…", label, theme.quiet),
     };
     Line::styled(format!("{glyph} {word}"), style)
 }

@@ -11,14 +11,12 @@ use ratatui::{
 };
 
 use crate::{
-    ui::{ClickTarget, Pane, Row},
+    ui::{ClickTarget, Pane, Row, lists::requests::returns_own_value},
     view::{
         Scene,
         widgets::{
             canvas::{Canvas, padded, split_top, to_u16},
-            line, names,
-            request_status::returns_own_value,
-            text,
+            line, names, text,
         },
     },
 };
@@ -156,7 +154,7 @@ fn describe(scene: &Scene, request: &ReceivedRequest) -> String {
         .as_ref()
         .map_or_else(|| "a key".to_owned(), |key| text::escape_key(&scene.state.key_label(key), MAX_TEXT_WIDTH));
     match (request.kind, request.reply) {
-        _ if returns_own_value(scene, request) => format!("sent back {key}; you kept yours"),
+        _ if returns_own_value(scene.state, request) => format!("sent back {key}; you kept yours"),
         (RpcKind::PutValue | RpcKind::AddProvider, Some(Reply::Refused)) => format!("sent {key}, which was refused"),
         (RpcKind::PutValue | RpcKind::AddProvider, Some(Reply::Ignored)) => format!("sent {key}, which was ignored"),
         (RpcKind::PutValue | RpcKind::AddProvider, Some(Reply::Passed)) => format!("sent {key} to the program"),
