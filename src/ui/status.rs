@@ -56,6 +56,16 @@ impl Ui {
         None
     }
 
+    /// Returns whether notices about anything but the results of commands are hidden.
+    pub fn shows_only_results(&self) -> bool {
+        self.is_presenting() || self.is_in_tour()
+    }
+
+    /// Returns whether the user has run `clear` since `time`.
+    pub fn has_cleared(&self, time: Timestamp) -> bool {
+        self.status.cleared_at >= Some(time)
+    }
+
     /// Returns the visible notices, newest first.
     ///
     /// Presentations and the tour show only results. Query results are hidden during the tour, whose diagram already
@@ -67,7 +77,7 @@ impl Ui {
         demo: &DemoNetwork,
     ) -> impl Iterator<Item = &'a Notice> + use<'a> {
         let cleared_at = self.status.cleared_at;
-        let shows_only_results = self.is_presenting() || self.is_in_tour();
+        let shows_only_results = self.shows_only_results();
         let hides_query_results = self.is_in_tour() || self.is_quiz_active() || self.quiz(demo).is_some();
         let hides_stepping = self.script.as_ref().is_some_and(|script| !script.is_user_stepping());
 

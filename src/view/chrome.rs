@@ -12,3 +12,4 @@ pub(super) mod presentation;
 pub(super) mod prompt;
 pub(super) mod replay;
 pub(super) mod tabs;
+mod turnover;

@@ -33,6 +33,9 @@ pub struct EarlierNotice {
     pub ago: Duration,
     pub tone: Tone,
     pub text: String,
+    /// Whether the notice is about a peer that has come or gone.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub turnover: bool,
 }
 
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]

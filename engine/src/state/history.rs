@@ -14,8 +14,8 @@ use crate::{
 
 /// How far back a [`History`] reaches.
 const HISTORY_PERIOD: Duration = Duration::from_secs(60 * 60);
-/// The limit on the text of all notices. Even with escapes, the event then fits into the longest line that is read.
-const MAX_TEXT_BYTES: usize = 100_000;
+/// The limit on the text of all notices in JSON. With the other lists, the event must fit into one line of a recording.
+const MAX_TEXT_BYTES: usize = 200_000;
 /// The limit on lost peers, which exceeds the size of a routing table.
 const MAX_LOST_PEERS: usize = 1_000;
 
@@ -33,11 +33,7 @@ impl State {
         if let Some(oldest) = self.notices.newest_first().last().filter(|oldest| oldest.number > 0) {
             start.notices = start.notices.max(oldest.at);
         }
-        if self.routing_changes.evicted_count > 0
-            && let Some((oldest, _)) = self.routing_changes.newest_first(Timestamp::default(), None).last()
-        {
-            start.changes = start.changes.max(*oldest);
-        }
+        start.changes = start.changes.max(self.routing_changes.complete_since);
         start
     }
 
@@ -48,13 +44,13 @@ impl State {
         let mut notices = Vec::new();
         let mut text_bytes = 0;
         for notice in self.notices.newest_first().take_while(|notice| now.since(notice.at) <= HISTORY_PERIOD) {
-            // As plain text, a discovery would reach the viewer's Command pane.
-            if matches!(notice.kind, NoticeKind::PeerDiscovered(_)) {
-                continue;
-            }
-            let earlier =
-                EarlierNotice { ago: now.since(notice.at), tone: notice.kind.tone(), text: notice.kind.text() };
-            text_bytes += earlier.text.len();
+            let earlier = EarlierNotice {
+                ago: now.since(notice.at),
+                tone: notice.kind.tone(),
+                text: notice.kind.text(),
+                turnover: notice.kind.is_turnover(),
+            };
+            text_bytes += serde_json::Value::from(earlier.text.as_str()).to_string().len();
             if text_bytes > MAX_TEXT_BYTES {
                 notices_period = earlier.ago;
                 break;
@@ -92,24 +88,19 @@ impl State {
     pub(super) fn on_history(&mut self, history: &History, now: Timestamp) -> bool {
         let snapshot_notices = self.notices.split_off(now);
         let known_until = self.notices.last().map(|notice| notice.at);
-        for EarlierNotice { ago, tone, text } in &history.notices {
-            if Some(now.before(*ago)) > known_until {
-                self.notices.add(NoticeKind::from_text(*tone, text), now.before(*ago));
+        for earlier in &history.notices {
+            let at = now.before(earlier.ago);
+            if Some(at) > known_until {
+                self.notices.add(NoticeKind::from(earlier), at);
             }
         }
         for kind in snapshot_notices {
-            if !matches!(
-                kind,
-                NoticeKind::Listening(_)
-                    | NoticeKind::PeerDiscovered(_)
-                    | NoticeKind::PeersLost { .. }
-                    | NoticeKind::PeersReconnected { .. }
-            ) {
+            if !kind.is_turnover() && !matches!(kind, NoticeKind::Listening(_)) {
                 self.notices.add(kind, now);
             }
         }
 
-        self.routing_changes.retain(|at, change| at < now || !matches!(change.change, Change::Lost | Change::Back));
+        self.routing_changes.forget_reachability_since(now);
         let known_until = self.routing_changes.newest_first(now, None).next().map(|(at, _)| *at);
         for EarlierChange { ago, change } in &history.changes {
             if Some(now.before(*ago)) > known_until {
@@ -132,11 +123,11 @@ impl State {
     }
 }
 
-impl NoticeKind {
-    /// Returns a notice of which only the tone and the text are known.
-    fn from_text(tone: Tone, text: &str) -> Self {
-        let text = truncate_chars(text, MAX_MESSAGE_CHARS);
-        match tone {
+impl From<&EarlierNotice> for NoticeKind {
+    fn from(earlier: &EarlierNotice) -> Self {
+        let text = truncate_chars(&earlier.text, MAX_MESSAGE_CHARS);
+        match earlier.tone {
+            tone if earlier.turnover => Self::Turnover { tone, text },
             Tone::Input => Self::CommandEntered(text),
             Tone::Success => Self::Success(text),
             Tone::Problem => Self::Problem(text),

@@ -1,4 +1,4 @@
-//! Notices about recent events. The status line shows the latest one, and the user can scroll back through the rest.
+//! Notices about recent events. The Command pane shows the latest ones, and the log has them all.
 
 use std::{collections::VecDeque, sync::Arc, time::Duration};
 
@@ -97,6 +97,11 @@ pub enum NoticeKind {
     PeerDiscovered(PeerWithAddress),
     /// A node of another process joined the demo network.
     GuestJoined(PeerId),
+    /// A free-form message about a peer that has come or gone.
+    Turnover {
+        tone: Tone,
+        text: String,
+    },
     /// The local node is listening on a new address.
     Listening(Multiaddr),
     /// A free-form message about a success.
@@ -141,7 +146,7 @@ impl NoticeKind {
             Self::PeerDiscovered(peer) => Message::from("mDNS discovered ") + format_peer(peer),
             Self::GuestJoined(peer) => Message::from("a guest joined: ") + *peer,
             Self::Listening(address) => format!("listening on {address}").into(),
-            Self::Success(text) | Self::Problem(text) => text.as_str().into(),
+            Self::Turnover { text, .. } | Self::Success(text) | Self::Problem(text) => text.as_str().into(),
             Self::NotPolled(duration) => {
                 format!("the program did not poll its swarm for {} s", duration.as_secs()).into()
             }
@@ -173,8 +178,21 @@ impl NoticeKind {
         }
     }
 
+    /// Returns whether this notice is about a peer that has come or gone.
+    pub fn is_turnover(&self) -> bool {
+        matches!(
+            self,
+            Self::PeersLost { .. }
+                | Self::PeersReconnected { .. }
+                | Self::PeerDiscovered(_)
+                | Self::GuestJoined(_)
+                | Self::Turnover { .. }
+        )
+    }
+
     pub fn tone(&self) -> Tone {
         let is_good = match self {
+            Self::Turnover { tone, .. } => return *tone,
             Self::CommandEntered(_) => return Tone::Input,
             Self::CommandResult(answer) => answer.is_ok(),
             Self::QueryFinished { verdict, breaks_rule, .. } => verdict.is_ok() && !breaks_rule,
@@ -195,7 +213,7 @@ impl NoticeKind {
     /// Merges the peers of `other` into this notice if both report the same loss or reconnection.
     ///
     /// Returns whether the notices were merged.
-    pub fn try_merge(&mut self, other: &Self) -> bool {
+    fn try_merge(&mut self, other: &Self) -> bool {
         let (peers, other_peers) = match (self, other) {
             (Self::PeersLost { peers, failure }, Self::PeersLost { peers: other_peers, failure: other_failure })
                 if failure == other_failure =>

@@ -20,7 +20,7 @@ pub(crate) fn draw(canvas: &mut Canvas, areas: &Areas, overlay: Option<&Overlay>
     let (notices, prompt) = split_top(inside, inside.height.saturating_sub(1));
     // Skip the contents if the overlay covers the prompt, because the terminal's cursor would show through it.
     if overlay.is_none_or(|overlay| !overlay.covers(prompt)) {
-        draw_contents(canvas, notices, prompt, scene);
+        draw_contents(canvas, notices, prompt, areas.is_console_framed.then_some(areas.console), scene);
     }
 }
 
@@ -39,10 +39,10 @@ fn draw_frame(canvas: &mut Canvas, area: Rect, scene: &Scene) -> Rect {
 }
 
 /// Draws the latest notices, and the prompt with its completion menu.
-pub(super) fn draw_contents(canvas: &mut Canvas, notices: Rect, prompt: Rect, scene: &Scene) {
+pub(super) fn draw_contents(canvas: &mut Canvas, notices: Rect, prompt: Rect, frame: Option<Rect>, scene: &Scene) {
     canvas.add_click_target(notices, ClickTarget::Prompt);
     canvas.add_click_target(prompt, ClickTarget::Prompt);
-    notices::draw(canvas, padded(notices), scene);
+    notices::draw(canvas, padded(notices), frame, scene);
     prompt::draw(canvas, prompt, scene);
     menu::draw(canvas, prompt, scene);
 }

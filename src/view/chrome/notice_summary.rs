@@ -1,5 +1,5 @@
 //! Condenses notices for a pane with little room. Consecutive notices about listen addresses are merged into one, and
-//! so are consecutive notices about lost peers.
+//! a query's final result replaces its preliminary one.
 
 use std::{iter, net::IpAddr};
 
@@ -21,10 +21,9 @@ pub(crate) fn summarize_notices<'a>(
     let mut notices = notices.map(|notice| &notice.kind).peekable();
     iter::from_fn(move || {
         let notice = notices.next()?;
-        if matches!(notice, NoticeKind::PeersLost { .. }) {
-            let mut losses = notice.clone();
-            while notices.next_if(|earlier| losses.try_merge(earlier)).is_some() {}
-            return Some((notice_with_hint(&losses), losses.tone()));
+        if let NoticeKind::QueryFinished { query, .. } = notice {
+            notices
+                .next_if(|earlier| matches!(earlier, NoticeKind::QueryFinished { query: other, .. } if other == query));
         }
         let NoticeKind::Listening(address) = notice else {
             return Some((notice_with_hint(notice).without_confirmation(), notice.tone()));

@@ -1,6 +1,7 @@
 //! The latest notices above the prompt, with the newest at the bottom.
 //!
-//! Feedback on the last key press or the typed line, such as a syntax error, comes below them.
+//! Feedback on the last key press or the typed line, such as a syntax error, comes below them. Peers that come and go
+//! share one line above them.
 
 use libp2p::{Multiaddr, multiaddr::Protocol};
 use ratatui::{
@@ -9,15 +10,16 @@ use ratatui::{
     text::{Line, Span},
 };
 
-use super::notice_summary::summarize_notices;
+use super::{notice_summary::summarize_notices, turnover::TurnoverLine};
 use crate::ui::prompt::RefusedLine;
 use crate::{
     ui::{ClickTarget, ScrollArea},
     view::{
         Scene,
         widgets::{
-            canvas::{Canvas, to_u16},
-            line, names,
+            areas::Areas,
+            canvas::{Canvas, padded, split_top, to_u16},
+            frame, line, names,
             notice::{marked_lines, notice_lines},
             text,
         },
@@ -25,10 +27,46 @@ use crate::{
 };
 use kadscope_engine::{
     format::Message,
-    state::notices::{NoticeKind, Tone},
+    state::notices::{Notice, NoticeKind, Tone},
 };
 
-pub(crate) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene) {
+/// Draws the notices into `area`, which may be inside `frame`.
+///
+/// The line about peers gets the first row if the newest message can spare it, and otherwise the frame's bottom border.
+/// If there is only one row and no frame, it goes to whichever is newer.
+pub(super) fn draw(canvas: &mut Canvas, area: Rect, frame: Option<Rect>, scene: &Scene) {
+    let mut area = area;
+    if let Some(turnover) = TurnoverLine::new(scene) {
+        let line = turnover.to_line(scene, area.width.saturating_sub(2).into());
+        let is_newest = || {
+            feedback(scene, area.width.into(), 1).is_empty()
+                && shown_notices(scene).next().is_none_or(|notice| notice.at < turnover.at)
+        };
+        if has_spare_row(scene, area) || (frame.is_none() && area.height == 1 && is_newest()) {
+            let (row, rest) = split_top(area, 1);
+            canvas.render_widget(line, row);
+            area = rest;
+        } else if let Some(frame) = frame {
+            frame::print_on_border(canvas, frame, frame.x + 1, frame.bottom() - 1, line.spans);
+        }
+    }
+    draw_messages(canvas, area, scene);
+}
+
+/// Returns whether the console needs another row for the line about peers.
+pub(crate) fn lacks_row_for_turnover(scene: &Scene, areas: &Areas) -> bool {
+    !areas.is_console_framed && TurnoverLine::new(scene).is_some() && !has_spare_row(scene, padded(areas.notices()))
+}
+
+/// Returns whether the feedback and the newest notice leave a row of `area` free.
+fn has_spare_row(scene: &Scene, area: Rect) -> bool {
+    let width = usize::from(area.width);
+    let height = usize::from(area.height);
+    let newest = messages(scene).next().map(|(message, tone)| fit_notice(scene, &message, tone, width, height));
+    feedback(scene, width, height).len() + newest.map_or(0, |notice| notice.lines.len()) < height
+}
+
+fn draw_messages(canvas: &mut Canvas, area: Rect, scene: &Scene) {
     let width = usize::from(area.width);
     let height = usize::from(area.height);
     if height == 0 {
@@ -87,21 +125,17 @@ fn fit_notice(scene: &Scene, message: &Message, tone: Tone, width: usize, max_li
     FittedNotice { lines, is_cut: true }
 }
 
-/// Returns the notices to show, newest first.
-///
-/// Notices about discovered peers are omitted. So are the in-memory listen addresses of demo nodes, which no other
-/// process can dial.
-fn messages<'a>(scene: &Scene<'a>) -> impl Iterator<Item = (Message, Tone)> + 'a {
+/// Returns the notices to show, newest first. No other process can dial the in-memory addresses of demo nodes.
+fn shown_notices<'a>(scene: &Scene<'a>) -> impl Iterator<Item = &'a Notice> + 'a {
     let is_memory_address = |address: &Multiaddr| matches!(address.iter().next(), Some(Protocol::Memory(_)));
-    let notices = scene.ui.visible_notices(scene.state, scene.demo);
-    summarize_notices(
-        scene.state.lan_address,
-        notices.filter(move |notice| match &notice.kind {
-            NoticeKind::Listening(address) => !is_memory_address(address),
-            NoticeKind::PeerDiscovered(_) => false,
-            _ => true,
-        }),
-    )
+    scene.ui.visible_notices(scene.state, scene.demo).filter(move |notice| match &notice.kind {
+        NoticeKind::Listening(address) => !is_memory_address(address),
+        kind => !kind.is_turnover(),
+    })
+}
+
+fn messages<'a>(scene: &Scene<'a>) -> impl Iterator<Item = (Message, Tone)> + 'a {
+    summarize_notices(scene.state.lan_address, shown_notices(scene))
 }
 
 /// Returns how many lines the bottom message needs, up to `max_lines`. That message is the feedback on the user's input
@@ -172,7 +206,7 @@ fn feedback(scene: &Scene, width: usize, max_lines: usize) -> Vec<Line<'static>>
         let mut lines = format(Span::styled("✗", theme.bad), &refused.error.to_string(), Style::new());
         // Show the rejected line above the error only if there is room. If a notice has arrived since the error, keep
         // one row free for that notice.
-        let has_news = ui.visible_notices(scene.state, demo).next().is_some_and(|notice| notice.at > refused.at);
+        let has_news = shown_notices(scene).next().is_some_and(|notice| notice.at > refused.at);
         if lines.len() + usize::from(has_news) < max_lines {
             lines.insert(0, echo(scene, refused, width));
         }

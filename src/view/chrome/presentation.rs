@@ -37,5 +37,5 @@ pub(crate) fn draw(canvas: &mut Canvas, window: Rect, scene: &Scene) {
     }
 
     let (result, prompt) = split_top(console, 1);
-    console::draw_contents(canvas, result, prompt, scene);
+    console::draw_contents(canvas, result, prompt, None, scene);
 }

@@ -7,12 +7,12 @@ use std::time::Duration;
 use crate::{
     dht::{
         Change, ChangeCause, Direction, Failure, Multiaddr, PeerId, Phase, QueryId, RoutingChange, Rpc, RpcKind,
-        Timestamp, Via,
+        Timestamp, Via, short_id,
     },
     state::{
-        Lookup, PeerStatus, State,
-        notices::NoticeKind,
-        peers::{LEFT, is_goodbye},
+        Lookup, Peer, PeerStatus, State,
+        notices::{NoticeKind, Tone},
+        peers::{LEFT, is_goodbye, turnover::TurnoverKind},
     },
 };
 
@@ -25,7 +25,7 @@ impl State {
         let has_changed = self.peers.on_disconnected(peer, failure.clone(), now);
         let may_be_goodbye = self.reports_losses() && !matches!(failure, Failure::Idle(_) | Failure::ClosedHere);
         if may_be_goodbye && self.peers.take_goodbye(peer, &self.session.protocol, now) {
-            self.turnover.on_left(peer, now);
+            self.record_turnover(peer, TurnoverKind::Left, now);
             self.routing_changes.on_left(peer);
             self.on_dial_failed(peer, &Failure::Other(LEFT.to_owned()), now);
         }
@@ -56,7 +56,7 @@ impl State {
             if self.reports_losses() {
                 self.peers.on_gone(peer, now);
                 if !is_goodbye(failure) {
-                    self.turnover.on_lost(peer, now);
+                    self.record_turnover(peer, TurnoverKind::Lost, now);
                 }
                 let address = self.peers.get(&peer).and_then(|peer| peer.addresses.first().cloned());
                 self.notices.add(NoticeKind::PeersLost { peers: vec![(peer, address)], failure: failure.clone() }, now);
@@ -79,8 +79,8 @@ impl State {
         if was_lost && self.reports_losses() {
             self.notices.add(NoticeKind::PeersReconnected { peers: vec![(peer, None)] }, now);
             self.record_reachability_change(peer, Change::Back, now);
-            if self.buckets.bucket_containing(&peer).is_some() {
-                self.report_join(peer, now);
+            if self.record_turnover(peer, TurnoverKind::Back, now) {
+                self.peers.mark_as_joined(peer);
             }
         }
         has_changed
@@ -106,8 +106,28 @@ impl State {
 
     fn report_join(&mut self, peer: PeerId, now: Timestamp) {
         if self.reports_losses() && self.peers.mark_as_joined(peer) {
-            self.turnover.on_joined(peer, now);
+            self.turnover.record(peer, TurnoverKind::Joined, now);
         }
+    }
+
+    /// Records that a peer has gone or is back, unless it is a stranger that a lookup has met. Returns whether it did.
+    fn record_turnover(&mut self, peer: PeerId, kind: TurnoverKind, now: Timestamp) -> bool {
+        let is_acquaintance = self.peers.get(&peer).is_some_and(Peer::is_acquaintance);
+        if is_acquaintance {
+            self.turnover.record(peer, kind, now);
+        }
+        is_acquaintance
+    }
+
+    pub(in crate::state) fn on_guest_joined(&mut self, peer: PeerId, now: Timestamp) -> bool {
+        self.turnover.record(peer, TurnoverKind::Joined, now);
+        self.notices.add(NoticeKind::GuestJoined(peer), now)
+    }
+
+    pub(in crate::state) fn on_guest_left(&mut self, peer: PeerId, failure: &Failure, now: Timestamp) -> bool {
+        self.turnover.record(peer, TurnoverKind::Lost, now);
+        let text = format!("guest {} left and is unreachable: {failure}", short_id(&peer));
+        self.notices.add(NoticeKind::Turnover { tone: Tone::Problem, text }, now)
     }
 
     /// Makes a peer silent if a request to it has timed out, unless the lookup had already ended without it.

@@ -13,8 +13,14 @@ pub const NO_CHANGES_MESSAGE: &str =
 
 pub const NO_MATCHING_CHANGES_MESSAGE: &str = "No retained change involves this peer.";
 
-/// The number of changes to retain. This covers hours on a quiet node, and minutes under churn.
+/// The number of changes to retain, and separately of [refusals](is_refusal).
 const MAX_CHANGES: usize = 1_000;
+
+/// Returns whether a peer met a full bucket. This leaves the table as it is, and happens to most peers of every lookup
+/// in a large network.
+pub fn is_refusal(change: &RoutingChange) -> bool {
+    matches!(change.change, Change::Full | Change::Pending)
+}
 
 /// A bounded log of routing table changes.
 ///
@@ -25,8 +31,13 @@ pub struct RoutingChangeLog {
     entries: VecDeque<(Timestamp, RoutingChange)>,
     /// The changes that have turned out to be [departures](Self::is_departure), by their time and peer.
     departures: VecDeque<(Timestamp, PeerId)>,
-    /// The number of older changes that have been evicted.
+    refusal_count: usize,
+    /// The number of older changes and refusals that have been evicted.
     pub evicted_count: u64,
+    /// The time of the newest of those.
+    evicted_until: Option<Timestamp>,
+    /// The time since which only refusals have been evicted.
+    pub(in crate::state) complete_since: Timestamp,
 }
 
 impl RoutingChangeLog {
@@ -37,10 +48,23 @@ impl RoutingChangeLog {
         if change.cause == Some(ChangeCause::Stopped) {
             self.mark_departure(change.peer, |latest| latest.change == Change::Lost);
         }
-        let evicted = push_bounded(&mut self.entries, (now, *change), MAX_CHANGES);
-        if evicted.is_some() {
-            self.evicted_count += 1;
+        self.entries.push_back((now, *change));
+        self.refusal_count += usize::from(is_refusal(change));
+        if self.refusal_count > MAX_CHANGES {
+            self.refusal_count -= 1;
+            self.evict_oldest(is_refusal);
+        } else if self.entries.len() - self.refusal_count > MAX_CHANGES {
+            self.complete_since = self.evict_oldest(|change| !is_refusal(change)).unwrap_or_default();
         }
+    }
+
+    /// Evicts the oldest entry of a kind, and returns its time.
+    fn evict_oldest(&mut self, is_of_kind: fn(&RoutingChange) -> bool) -> Option<Timestamp> {
+        let index = self.entries.iter().position(|(_, change)| is_of_kind(change))?;
+        let (at, _) = self.entries.remove(index)?;
+        self.evicted_count += 1;
+        self.evicted_until = self.evicted_until.max(Some(at));
+        Some(at)
     }
 
     /// Handles a peer that has disconnected after a goodbye, which until then looked like a switch to client mode.
@@ -63,8 +87,9 @@ impl RoutingChangeLog {
         can_be_departure && self.departures.contains(&(at, change.peer))
     }
 
-    pub(in crate::state) fn retain(&mut self, keep: impl Fn(Timestamp, &RoutingChange) -> bool) {
-        self.entries.retain(|(at, change)| keep(*at, change));
+    /// Forgets the losses and returns from `time` on.
+    pub(in crate::state) fn forget_reachability_since(&mut self, time: Timestamp) {
+        self.entries.retain(|(at, change)| *at < time || !matches!(change.change, Change::Lost | Change::Back));
     }
 
     /// Returns the changes, newest first, skipping those that are older than `max_age`.
@@ -85,7 +110,7 @@ impl RoutingChangeLog {
 
     /// Returns whether a change that happened after `time` may have been discarded.
     pub fn has_gap_after(&self, time: Timestamp) -> bool {
-        self.evicted_count > 0 && self.entries.front().is_some_and(|(oldest, _)| *oldest >= time)
+        self.evicted_until >= Some(time)
     }
 
     pub fn is_empty(&self) -> bool {
@@ -110,9 +135,25 @@ mod tests {
         let recent = changes.newest_first(at(1_009), Some(Duration::from_secs(100)));
         assert_eq!(recent.count(), 100, "updates are not logged");
 
-        let bucket_full = RoutingChange { peer: PeerId::random(), cpl: 0, change: Change::Full, cause: None };
-        changes.record(&bucket_full, at(2_000));
+        let removal = RoutingChange { peer: PeerId::random(), cpl: 0, change: Change::Removed, cause: None };
+        changes.record(&removal, at(2_000));
         assert_eq!(changes.newest_first(at(2_000), None).count(), 1_000);
         assert_eq!(changes.evicted_count, 1);
+    }
+
+    #[test]
+    fn refusals_displace_only_each_other() {
+        let mut changes = RoutingChangeLog::default();
+        let added = RoutingChange { peer: PeerId::random(), cpl: 0, change: Change::Inserted, cause: None };
+        changes.record(&added, Timestamp(1));
+        for micros in 2..3_000 {
+            changes.record(&RoutingChange { change: Change::Full, ..added }, Timestamp(micros));
+        }
+
+        let kept: Vec<_> = changes.newest_first(Timestamp(3_000), None).collect();
+        assert_eq!(kept.len(), 1_001);
+        assert_eq!(kept.last(), Some(&&(Timestamp(1), added)));
+        assert!(changes.has_gap_after(Timestamp(1_999)));
+        assert!(!changes.has_gap_after(Timestamp(2_000)));
     }
 }

@@ -83,6 +83,8 @@ pub struct Peer {
     pub cpl: u16,
     pub status: PeerStatus,
     pub is_in_table: bool,
+    /// Whether the peer has been in the routing table before.
+    was_in_table: bool,
     pub(super) standing: Standing,
     /// When the peer last left, could not be dialed, or was stopped. It may have come back with an empty store.
     pub gone_at: Option<Timestamp>,
@@ -145,6 +147,7 @@ impl Peer {
             cpl: local_position.common_prefix(&position),
             status: PeerStatus::Known,
             is_in_table: false,
+            was_in_table: false,
             standing: Standing::New,
             sources: BTreeSet::new(),
             is_mdns_expired: false,
@@ -199,6 +202,7 @@ impl Peer {
         if self.is_in_table && !is_in_table && self.status == PeerStatus::Known {
             self.failed_at = None;
         }
+        self.was_in_table |= self.is_in_table;
         self.is_in_table = is_in_table;
     }
 
@@ -251,6 +255,11 @@ impl Peer {
             && !self.is_in_table
             && self.last_seen.is_none()
             && self.sources.iter().eq(&[Via::Kad])
+    }
+
+    /// Returns whether the peer has ever been in the routing table, was found by mDNS, or was named by the user.
+    pub(in crate::state) fn is_acquaintance(&self) -> bool {
+        self.is_in_table || self.was_in_table || self.sources.contains(&Via::Mdns) || self.sources.contains(&Via::Dial)
     }
 
     pub fn is_in_other_dht(&self) -> bool {

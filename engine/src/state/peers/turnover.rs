@@ -15,9 +15,20 @@ const HANDOVER_GAP: Duration = Duration::from_secs(5);
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum TurnoverKind {
     Joined,
+    /// A peer that had left or was lost has reconnected.
+    Back,
     Left,
     Lost,
-    Handover { direction: Direction, count: usize },
+    Handover {
+        direction: Direction,
+        count: usize,
+    },
+}
+
+impl TurnoverKind {
+    pub fn is_handover(self) -> bool {
+        matches!(self, Self::Handover { .. })
+    }
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -42,25 +53,17 @@ impl TurnoverLog {
         self.observed_since = now;
     }
 
-    pub(in crate::state) fn on_joined(&mut self, peer: PeerId, now: Timestamp) {
-        if now.since(self.observed_since) > DISCOVERY_TIME {
-            self.push(peer, TurnoverKind::Joined, now);
-        }
-    }
-
-    pub(in crate::state) fn on_left(&mut self, peer: PeerId, now: Timestamp) {
-        self.push(peer, TurnoverKind::Left, now);
-    }
-
-    pub(in crate::state) fn on_lost(&mut self, peer: PeerId, now: Timestamp) {
-        // A snapshot repeats earlier losses.
-        if now > self.observed_since {
-            self.push(peer, TurnoverKind::Lost, now);
+    /// Records that a peer has come or gone, unless it only seems so because observing has just begun.
+    pub(in crate::state) fn record(&mut self, peer: PeerId, kind: TurnoverKind, now: Timestamp) {
+        // A snapshot repeats earlier losses and returns.
+        let grace_period = if kind == TurnoverKind::Joined { DISCOVERY_TIME } else { Duration::ZERO };
+        if now.since(self.observed_since) > grace_period {
+            self.push(peer, kind, now);
         }
     }
 
     pub(in crate::state) fn forget_visit(&mut self, peer: PeerId) {
-        self.entries.retain(|entry| entry.peer != peer || matches!(entry.kind, TurnoverKind::Handover { .. }));
+        self.entries.retain(|entry| entry.peer != peer || entry.kind.is_handover());
     }
 
     pub(in crate::state) fn on_exchange(

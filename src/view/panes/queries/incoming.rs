@@ -36,10 +36,12 @@ const LISTED_FOR: Duration = Duration::from_secs(120);
 /// How long a new request's row is highlighted, along with its sender in the Peers pane.
 const HIGHLIGHTED_FOR: Duration = Duration::from_secs(3);
 /// If more than [`MAX_CALM_REQUESTS`] requests arrive within this period, the list would change too fast to read, so a
-/// single row with the request rate replaces it.
+/// single row with their rate replaces the requests.
 const BUSY_PERIOD: Duration = Duration::from_secs(10);
 const MAX_CALM_REQUESTS: usize = 12;
 const MAX_TEXT_WIDTH: usize = 24;
+/// A handover within this time after a peer's arrival belongs to that arrival.
+const HANDOVER_DELAY: Duration = Duration::from_secs(10);
 
 /// Returns the incoming requests that are more recent than `within`, newest first, except for `FIND_NODE` requests.
 fn recent<'a>(scene: &Scene<'a>, within: Duration) -> impl Iterator<Item = &'a ReceivedRequest> {
@@ -62,38 +64,35 @@ pub(crate) fn recent_senders(scene: &Scene) -> Vec<PeerId> {
     if is_busy(scene) { Vec::new() } else { recent(scene, HIGHLIGHTED_FOR).map(|request| request.peer).collect() }
 }
 
-/// Returns the number of rows needed to list all recent activity: 1 if only the request rate is shown, and 0 if the
-/// list is hidden or `area` is too short.
+/// Returns the number of rows needed to list all recent activity, or 0 if the list is hidden or `area` is too short.
 pub(super) fn count(scene: &Scene, area: Rect) -> u16 {
     // A script hides incoming requests, because its captions are about this node's own queries.
     if scene.hides.incoming_requests || area.height < 8 {
-        0
-    } else if is_busy(scene) {
-        1
-    } else {
-        to_u16(recent(scene, LISTED_FOR).count() + recent_turnover(scene).count())
+        return 0;
     }
+    let request_rows = if is_busy(scene) { 1 } else { recent(scene, LISTED_FOR).count() };
+    to_u16(request_rows + recent_turnover(scene).count())
 }
 
-/// Draws up to `max_rows` of the latest requests, or their rate. Returns the area below them.
+/// Draws up to `max_rows` of the latest activity. Returns the area below them.
 pub(super) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene, max_rows: u16) -> Rect {
-    if max_rows == 0 {
-        return area;
-    }
-    if is_busy(scene) {
-        let (row, rest) = split_top(area, 1);
+    let mut activities: Vec<Activity> =
+        recent_turnover(scene).map(|turnover| Activity::from_turnover(scene, turnover)).collect();
+    let mut max_rows = usize::from(max_rows);
+    let mut rest = area;
+    if !is_busy(scene) {
+        let requests = recent(scene, LISTED_FOR).take(max_rows);
+        activities.extend(requests.map(|request| Activity::from_request(scene, request)));
+    } else if max_rows > activities.len().min(1) {
+        let (row, below) = split_top(rest, 1);
         canvas.render_widget(line::truncate(rate_line(scene), padded(row).width.into()), padded(row));
         canvas.add_click_target(row, ClickTarget::Pane(Pane::Requests));
-        return rest;
+        max_rows -= 1;
+        rest = below;
     }
+    activities.sort_by_key(|activity| Reverse(activity.listed_at));
 
-    let requests = recent(scene, LISTED_FOR).map(|request| Activity::from_request(scene, request));
-    let turnover = recent_turnover(scene).map(Activity::from_turnover);
-    let mut activities: Vec<Activity> = turnover.take(max_rows.into()).chain(requests.take(max_rows.into())).collect();
-    activities.sort_by_key(|activity| Reverse(activity.at));
-
-    let mut rest = area;
-    for activity in activities.iter().take(max_rows.into()) {
+    for activity in activities.iter().take(max_rows) {
         let (row, below) = split_top(rest, 1);
         canvas.render_widget(activity_line(scene, activity, padded(row).width.into()), padded(row));
         canvas.add_click_target(row, activity.target);
@@ -104,6 +103,8 @@ pub(super) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene, max_rows: u16
 
 struct Activity {
     at: Timestamp,
+    /// The time by which the row is sorted.
+    listed_at: Timestamp,
     peer: PeerId,
     /// The rest of a sentence that starts with the peer's name.
     predicate: String,
@@ -113,12 +114,13 @@ struct Activity {
 impl Activity {
     fn from_request(scene: &Scene, request: &ReceivedRequest) -> Self {
         let target = ClickTarget::Row(Pane::Requests, Row::Request(request.number), None);
-        Self { at: request.at, peer: request.peer, predicate: describe(scene, request), target }
+        Self { at: request.at, listed_at: request.at, peer: request.peer, predicate: describe(scene, request), target }
     }
 
-    fn from_turnover(&Turnover { at, peer, kind }: &Turnover) -> Self {
+    fn from_turnover(scene: &Scene, &Turnover { at, peer, kind }: &Turnover) -> Self {
         let predicate = match kind {
             TurnoverKind::Joined => "joined".to_owned(),
+            TurnoverKind::Back => "is back".to_owned(),
             TurnoverKind::Left => "left".to_owned(),
             TurnoverKind::Lost => "became unreachable".to_owned(),
             TurnoverKind::Handover { direction: Direction::In, count } => {
@@ -128,8 +130,18 @@ impl Activity {
                 format!("got {} from you", pluralize(count, "value"))
             }
         };
-        Self { at, peer, predicate, target: ClickTarget::Row(Pane::Peers, Row::Peer(peer), None) }
+        let arrival = if kind.is_handover() { arrival_before(scene, peer, at) } else { None };
+        // A handover goes just below the arrival that caused it, so as not to push that out of a short list.
+        let listed_at = arrival.map_or(at, |arrival| arrival.before(Duration::from_micros(1)));
+        Self { at, listed_at, peer, predicate, target: ClickTarget::Row(Pane::Peers, Row::Peer(peer), None) }
     }
+}
+
+/// Returns when a peer arrived, if that was shortly before `time`.
+fn arrival_before(scene: &Scene, peer: PeerId, time: Timestamp) -> Option<Timestamp> {
+    let is_arrival = |entry: &&Turnover| matches!(entry.kind, TurnoverKind::Joined | TurnoverKind::Back);
+    let arrival = recent_turnover(scene).filter(is_arrival).find(|entry| entry.peer == peer && entry.at <= time)?;
+    (time.since(arrival.at) < HANDOVER_DELAY).then_some(arrival.at)
 }
 
 fn activity_line(scene: &Scene, activity: &Activity, width: usize) -> Line<'static> {
@@ -191,29 +203,17 @@ fn stored_value(scene: &Scene, request: &ReceivedRequest, key: &Key) -> Option<S
     Some(text::escape(&preview_value_with_limit(value, MAX_TEXT_WIDTH)).into_owned())
 }
 
-/// Returns a row with the incoming requests per second, in total and by kind. The rates are averaged over the current
-/// and the previous [`SAMPLE_INTERVAL`].
+/// Returns a row with the incoming requests per second, averaged over the current and the previous
+/// [`SAMPLE_INTERVAL`].
 fn rate_line(scene: &Scene) -> Line<'static> {
     let Scene { state, theme, now, .. } = *scene;
-    let mut counts = [0_u32; RpcKind::ALL.len()];
-    for pulse in state.requests.activity.recent(now, 2).flatten() {
-        for (count, served) in counts.iter_mut().zip(pulse.received) {
-            *count = count.saturating_add(served);
-        }
-    }
+    let samples = state.requests.activity.recent(now, 2).flatten();
+    let count: f64 = samples.flat_map(|sample| sample.received).map(f64::from).sum();
     let elapsed = Duration::from_micros(now.0).as_secs_f64();
     let interval = SAMPLE_INTERVAL.as_secs_f64();
     let seconds = (interval + elapsed % interval).min(elapsed).max(1.0);
-    let rate = |count: u32| format!("{:.0}", (f64::from(count) / seconds).ceil());
 
-    let total = counts.iter().fold(0_u32, |total, count| total.saturating_add(*count));
-    let mut kinds: Vec<(u32, RpcKind)> = counts.into_iter().zip(RpcKind::ALL).filter(|(count, _)| *count > 0).collect();
-    kinds.sort_by_key(|(count, _)| Reverse(*count));
-    let kinds: Vec<String> =
-        kinds.into_iter().map(|(count, kind)| format!("{} {}", rate(count), kind.word())).collect();
-    Line::from(vec![
-        Span::styled("← ", theme.accent),
-        Span::raw(format!("{} requests/s  ", rate(total))),
-        Span::styled(kinds.join(", "), theme.quiet),
-    ])
+    let rate = (count / seconds).round();
+    let text = if rate > 1.0 { format!("{rate} requests/s") } else { "1 request/s".to_owned() };
+    Line::from(vec![Span::styled("← ", theme.accent), Span::raw(text)])
 }

@@ -53,7 +53,8 @@ fn requests_of_peers_are_listed_for_two_minutes() {
 #[test]
 fn busy_server_shows_rate_instead_of_requests() {
     let queries = queries_pane(&busy_server());
-    assert_shows(&queries, "← 5 requests/s  5 GET_VALUE");
+    assert_shows(&queries, "← 5 requests/s");
+    assert_hides(&queries, "GET_VALUE");
     assert_hides(&queries, "fetched");
 }
 

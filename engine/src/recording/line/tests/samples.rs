@@ -225,7 +225,12 @@ fn reachability_events() -> Vec<Event> {
 fn history() -> History {
     let change = RoutingChange { peer: peer(2), cpl: 3, change: Change::Lost, cause: None };
     History {
-        notices: vec![EarlierNotice { ago: LONG_DURATION, tone: Tone::Problem, text: "lost a peer".to_owned() }],
+        notices: vec![EarlierNotice {
+            ago: LONG_DURATION,
+            tone: Tone::Problem,
+            text: "lost a peer".to_owned(),
+            turnover: false,
+        }],
         notices_period: LONG_DURATION,
         changes: vec![EarlierChange { ago: LONG_DURATION, change }],
         changes_period: LONG_DURATION,
