@@ -56,6 +56,7 @@ const LONE_BUCKETS: u16 = 4;
 
 /// Everything that is known about one node.
 #[derive(Clone, Debug)]
+#[expect(clippy::struct_excessive_bools, reason = "the flags are independent")]
 pub struct State {
     /// The settings that the node reported at startup. The mode is kept up to date.
     pub session: SessionInfo,
@@ -73,6 +74,8 @@ pub struct State {
     pub reachability: Vec<AddressCheck>,
     /// The fingerprint of the swarm key, if the node belongs to a private network.
     pub swarm_key_fingerprint: Option<String>,
+    /// Whether the network refuses values of the user's own choosing, as IPFS does.
+    pub stores_only_signed_values: bool,
     /// The name that the user has given this node.
     pub name: Option<String>,
     /// How many matching values or acknowledgments a query needs to succeed.
@@ -148,6 +151,7 @@ impl State {
             lan_address: None,
             reachability: Vec::new(),
             swarm_key_fingerprint: None,
+            stores_only_signed_values: false,
             name: None,
             turnover: TurnoverLog::default(),
             quorum: Quorum::One,

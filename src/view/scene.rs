@@ -7,8 +7,9 @@ use crate::script::guess::Guess;
 use crate::ui::{Spotlight, Ui};
 use hidden::Hidden;
 use kadscope_engine::{
-    dht::{Key, PeerId, Timestamp},
+    dht::{Key, Mode, PeerId, Timestamp},
     event::RecordKind,
+    format::format_ago,
     state::{
         DemoNetwork, Query, State,
         demo::LifecycleState,
@@ -67,6 +68,11 @@ impl<'a> Scene<'a> {
             (state.peak_table_size + 1).next_multiple_of(NODES_PER_STEP)
         };
         (size <= MAX_SMALL_NETWORK).then_some(size)
+    }
+
+    /// Returns whether `put` is a good first command. A client is usually there to look at somebody else's network.
+    pub(super) fn suggests_put(&self) -> bool {
+        self.state.session.mode == Mode::Server && !self.state.stores_only_signed_values
     }
 
     /// Returns the open guess, in which the user predicts the next step of a lookup, if it is about `query`.

@@ -213,7 +213,8 @@ impl Config {
         let name = self.name.clone().map(|name| Event::Named { name });
         let external = (!self.external.is_empty())
             .then(|| NodeEvent::ExternalAddresses { addresses: self.external.clone() }.into());
-        [swarm_key, name, external].into_iter().flatten().collect()
+        let rules = (self.record_rules == RecordRules::Ipfs).then_some(Event::SignedValuesOnly);
+        [swarm_key, name, external, rules].into_iter().flatten().collect()
     }
 
     /// Returns the session information that the node emits at startup.

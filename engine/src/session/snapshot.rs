@@ -73,6 +73,7 @@ fn push_local_node_events(state: &State, now: Timestamp, events: &mut Vec<Event>
     if let Some(fingerprint) = &state.swarm_key_fingerprint {
         events.push(Event::SwarmKey { fingerprint: fingerprint.clone() });
     }
+    events.extend(state.stores_only_signed_values.then_some(Event::SignedValuesOnly));
     events.extend(state.lan_address.map(|address| Event::LanAddress { address }));
     for address in &state.listen_addresses {
         events.push(Event::Node(NodeEvent::Listening { address: address.clone() }));

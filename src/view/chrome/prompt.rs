@@ -21,7 +21,7 @@ use crate::{
         },
     },
 };
-use kadscope_engine::{command, dht::Mode};
+use kadscope_engine::command;
 
 /// Draws the input line.
 ///
@@ -175,7 +175,7 @@ fn hint_wordings(scene: &Scene, line: &str, width: usize) -> Option<Vec<String>>
         (_, true) if scene.ui.is_awaiting_mark() => "choose a peer with ↑ and ↓".to_owned(),
         (_, true) if scene.state.session.program.is_some() => "type ? for help".to_owned(),
         (_, true) if scene.ui.is_replay() => "type a command, e.g. jump 1m30s".to_owned(),
-        (_, true) if scene.state.session.mode == Mode::Client => "type a command, e.g. closest greeting".to_owned(),
+        (_, true) if !scene.suggests_put() => "type a command, e.g. closest greeting".to_owned(),
         (_, true) => return Some(FIRST_COMMANDS.map(str::to_owned).into()),
         (_, false) if scene.ui.is_typing_quit_on_page() => "  Enter quits kadscope; Esc closes this page".to_owned(),
         (_, false) => {

@@ -75,6 +75,8 @@ pub(crate) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene) {
             "The store is empty."
         } else if ui.is_replay() {
             "The store is empty at this point in the recording."
+        } else if state.stores_only_signed_values {
+            "The store is empty. Use `provide KEY` to add a record. This network stores only signed values."
         } else {
             "The store is empty. Use `put KEY VALUE` or `provide KEY` to add a record. Other peers also store \
              records here when this node is among the closest to the key."

@@ -8,10 +8,12 @@ use crate::view::{
 };
 use kadscope_engine::command::{CommandSpec, Group, Needs};
 
-/// An example of each key-value command, and what it does.
-const EXAMPLES: [(&str, &str); 4] = [
-    ("put color blue", "store a value on the peers closest to its key"),
-    ("get color", "fetch the value"),
+// Examples of the key-value commands, and what they do.
+const VALUE_EXAMPLES: [(&str, &str); 2] =
+    [("put color blue", "store a value on the peers closest to its key"), ("get color", "fetch the value")];
+const IPFS_EXAMPLES: [(&str, &str); 2] =
+    [("closest greeting", "find the peers closest to a key"), ("get /ipns/NAME", "fetch an IPNS record")];
+const PROVIDER_EXAMPLES: [(&str, &str); 2] = [
     ("provide film", "announce that you have the content (PUT_PROVIDER)"),
     ("providers film", "find the nodes that announced it (GET_PROVIDERS)"),
 ];
@@ -64,7 +66,8 @@ pub(super) fn write(page: &mut PageWriter, scene: &Scene) {
     let (key_value, others): (Vec<_>, Vec<_>) = available_groups(scene).partition(|(group, _)| *group == Group::Data);
     if !key_value.is_empty() {
         page.heading(Group::Data.title());
-        for (example, meaning) in EXAMPLES {
+        let value_examples = if scene.state.stores_only_signed_values { IPFS_EXAMPLES } else { VALUE_EXAMPLES };
+        for (example, meaning) in value_examples.into_iter().chain(PROVIDER_EXAMPLES) {
             let lines = text::wrap_escaped(meaning, page.width.saturating_sub(LABEL_WIDTH));
             page.lines.extend(line::hanging_indent(
                 &format!("{example:LABEL_WIDTH$}"),
@@ -104,7 +107,7 @@ mod tests {
 
     #[test]
     fn examples_parse_and_keys_are_bound() {
-        for (example, _) in EXAMPLES {
+        for (example, _) in VALUE_EXAMPLES.into_iter().chain(PROVIDER_EXAMPLES) {
             assert!(parse(example, Context::syntax_only()).is_ok(), "{example}");
         }
         for (key, _) in GENERAL_KEYS.iter().chain(&LIVE_KEYS).chain(&REPLAY_KEYS) {

@@ -27,11 +27,7 @@ use crate::{
     },
 };
 use kadscope_engine::{
-    dht::IdSpace,
-    dht::{Key, Mode},
-    event::RecordKind,
-    format::pluralize,
-    state::demo::DistanceOrder,
+    dht::IdSpace, dht::Key, event::RecordKind, format::pluralize, state::demo::DistanceOrder,
     state::demo::LifecycleState,
 };
 
@@ -40,6 +36,8 @@ use kadscope_engine::{
 const MAX_FULL_MESH_SIZE: usize = 64;
 /// The largest k for which the hint about a full mesh is omitted, because the user has already chosen small buckets.
 const SMALL_K: usize = 4;
+/// The hint suggests no key that is longer than this, such as a hash in hex.
+const MAX_TYPED_KEY_CHARS: usize = 32;
 /// The longest record TTL for which a lesson shows a countdown for each copy. With a longer TTL, the countdown would
 /// barely move, so the lesson shows the copies on the map instead.
 const MAX_SHOWN_TTL: Duration = Duration::from_secs(3_600);
@@ -81,6 +79,8 @@ fn hint_lines(scene: &Scene, width: usize, max_lines: usize) -> Vec<Line<'static
 /// Returns the hint above the map, which suggests a first command or explains why there are no queries.
 fn hint(scene: &Scene) -> Prose {
     let Scene { state, ui, .. } = *scene;
+    let is_easy_to_type =
+        |&(kind, key): &(RecordKind, &Key)| state.key_argument(kind, key).chars().count() <= MAX_TYPED_KEY_CHARS;
     let hint = if ui.is_replay() {
         "No queries yet. Press the ) key to skip ahead."
     } else if state.program.is_awaiting_first_poll() {
@@ -89,7 +89,7 @@ fn hint(scene: &Scene) -> Prose {
         "No new queries since kadscope attached."
     } else if state.session.program.is_some() {
         "No queries since kadscope attached."
-    } else if let Some((kind, key)) = newest_record(scene) {
+    } else if let Some((kind, key)) = newest_record(scene).filter(is_easy_to_type) {
         let (command, purpose) = match kind {
             RecordKind::Value => ("get", " to fetch its value."),
             RecordKind::Provider => ("providers", " to find out who has it."),
@@ -106,7 +106,7 @@ fn hint(scene: &Scene) -> Prose {
         "Queries need a peer in the routing table."
     } else if is_full_mesh(scene) {
         "All nodes here know each other. For longer lookups, try `kadscope demo 1000` or --k 4."
-    } else if state.session.mode == Mode::Client {
+    } else if !scene.suggests_put() {
         "Type `closest greeting` to find the peers closest to a key."
     } else {
         "Type `put color blue`, then `get color`."

@@ -151,6 +151,9 @@ fn miscellaneous_events() -> Vec<Event> {
         events.push(Event::SendCanceled { key: key(), kind });
     }
     events.extend(lecture_captions().map(|caption| Event::Caption(caption.into())));
+    events.push(Event::SignedValuesOnly);
+    let notices = history().notices.into_iter().map(|notice| EarlierNotice { turnover: true, ..notice }).collect();
+    events.push(Event::History(History { notices, ..history() }.into()));
     events.push(Event::SwarmKey { fingerprint: "45fc986bbc9388a11d939df26f730f0c".to_owned() });
     for estimate in [SizeEstimate { nodes: Some(9_850), lookups: 12 }, SizeEstimate { nodes: None, lookups: 0 }] {
         events.push(Event::SizeEstimated { query: QUERY_ID, estimate });
