@@ -352,16 +352,21 @@ impl RequestLog {
         self.inbound.get(index).filter(|request| request.number == number)
     }
 
-    /// Returns the peers that sent the most of the listed requests, with their request counts.
-    pub fn top_senders(&self, limit: usize) -> Vec<(PeerId, usize)> {
-        let senders = self.inbound.iter().map(|request| (request.peer, 1));
+    /// Returns the listed requests from `start` on, newest first.
+    pub fn received_since(&self, start: Timestamp) -> impl Iterator<Item = &ReceivedRequest> {
+        self.newest_first().take_while(move |request| request.at >= start)
+    }
+
+    /// Returns the peers that sent the most of the listed requests from `start` on, with their request counts.
+    pub fn top_senders(&self, start: Timestamp, limit: usize) -> Vec<(PeerId, usize)> {
+        let senders = self.received_since(start).map(|request| (request.peer, 1));
         rank_by_count(senders).into_iter().take(limit).collect()
     }
 
-    /// Returns the most frequent keys in the listed requests, with their request counts.
-    pub fn top_keys(&self, limit: usize) -> Vec<(Key, usize)> {
+    /// Returns the most frequent keys in the listed requests from `start` on, with their request counts.
+    pub fn top_keys(&self, start: Timestamp, limit: usize) -> Vec<(Key, usize)> {
         // The keys of `FIND_NODE` are mostly the random targets of bootstraps.
-        let requests = self.inbound.iter().filter(|request| request.kind != RpcKind::FindNode);
+        let requests = self.received_since(start).filter(|request| request.kind != RpcKind::FindNode);
         let keys = requests.filter_map(|request| request.key.as_ref()).map(|key| (key, 1));
         rank_by_count(keys).into_iter().take(limit).map(|(key, count)| (key.clone(), count)).collect()
     }

@@ -582,7 +582,7 @@ mod slow {
         let log = &server.state.requests;
         assert_eq!(log.received_count(), sent as u64);
         assert_eq!(log.newest_first().len(), 1_000);
-        assert_eq!(log.top_senders(5), [(client.state.session.peer, 1_000)]);
+        assert_eq!(log.top_senders(Timestamp(0), 5), [(client.state.session.peer, 1_000)]);
 
         // Each key is requested before it is stored, so no reply contains a record.
         assert!(log.newest_first().all(|request| request.reply.is_some()), "every request should have a reply");

@@ -110,7 +110,7 @@ fn request_log_is_bounded() {
     assert_eq!(log.received_count(), 1_000_000);
     assert_eq!(log.newest_first().len(), MAX_LISTED);
     assert!(log.pending.len() <= MAX_PENDING, "{} requests are pending", log.pending.len());
-    assert_eq!(log.top_senders(3).iter().map(|(_, count)| *count).collect::<Vec<_>>(), [20, 20, 20]);
+    assert_eq!(log.top_senders(Timestamp(0), 3).iter().map(|(_, count)| *count).collect::<Vec<_>>(), [20, 20, 20]);
     let activity = log.activity.recent(at_millis(999_999), 1).flatten().next().expect("the last interval has requests");
     assert_eq!(activity.received.iter().sum::<u32>(), 5_000);
 }

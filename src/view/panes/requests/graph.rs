@@ -40,8 +40,7 @@ type Measure = fn(&RateSample) -> u32;
 pub(super) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene) {
     let theme = scene.theme;
     let samples = recent_samples(scene);
-    let period =
-        if samples.len() < 60 { format!("{} s", samples.len()) } else { format!("{} min", samples.len() / 60) };
+    let period = format_period(scene);
 
     let mut name = part(0, "Requests", theme.strong);
     if !scene.hides.controls {
@@ -83,11 +82,24 @@ fn draw_idle_note(canvas: &mut Canvas, area: Rect, scene: &Scene, direction: &st
     canvas.render_widget(Line::styled(text, scene.theme.quiet).centered(), row);
 }
 
+/// Returns the number of seconds that the graph covers.
+pub(super) fn period_secs(scene: &Scene) -> usize {
+    let elapsed = scene.now.since(Timestamp::default()).as_secs();
+    PERIODS_SECS.into_iter().find(|period| elapsed < *period as u64).unwrap_or(RATE_HISTORY_SECS)
+}
+
+pub(super) fn format_period(scene: &Scene) -> String {
+    match period_secs(scene) {
+        seconds @ ..60 => format!("{seconds} s"),
+        seconds => format!("{} min", seconds / 60),
+    }
+}
+
 /// Returns one sample per second, oldest first.
 fn recent_samples(scene: &Scene) -> Vec<RateSample> {
     let rates = &scene.state.requests.rates;
     let elapsed = scene.now.since(Timestamp::default()).as_secs();
-    let length = PERIODS_SECS.into_iter().find(|period| elapsed < *period as u64).unwrap_or(RATE_HISTORY_SECS);
+    let length = period_secs(scene);
 
     // While there are no new requests, advance the graph only once per `SAMPLE_INTERVAL` instead of every second, so
     // that an idle screen rarely changes.

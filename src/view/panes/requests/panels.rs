@@ -8,6 +8,7 @@ use ratatui::{
     text::{Line, Span},
 };
 
+use super::graph;
 use crate::view::{
     Scene,
     widgets::{
@@ -21,7 +22,7 @@ use crate::view::{
     },
 };
 use kadscope_engine::{
-    dht::{Direction, Failure, RpcKind},
+    dht::{Direction, Failure, RpcKind, Timestamp},
     state::requests::{FailureCause, Percentiles},
 };
 
@@ -168,7 +169,7 @@ pub(super) fn draw_failures(canvas: &mut Canvas, area: Rect, scene: &Scene) {
 
 pub(super) fn draw_top_senders(canvas: &mut Canvas, area: Rect, scene: &Scene) {
     let inside = draw_ranking_panel(canvas, area, scene, "Top senders");
-    let senders = scene.state.requests.top_senders(inside.height.into());
+    let senders = scene.state.requests.top_senders(ranking_start(scene), inside.height.into());
     let label = |peer| Label::short(scene, peer).fit(usize::from(inside.width) / 2);
     let bars: Vec<Bar> = senders.iter().map(|(peer, count)| Bar { label: label(peer), count: *count as u64 }).collect();
     draw_bars(canvas, area, inside, scene, &bars, scene.theme.accent);
@@ -178,7 +179,7 @@ pub(super) fn draw_top_keys(canvas: &mut Canvas, area: Rect, scene: &Scene) {
     let inside = draw_ranking_panel(canvas, area, scene, "Top keys");
     let width = usize::from(inside.width) / 2;
     let label = |key| text::escape_key(&request_status::format_key(scene, key, width), width);
-    let keys = scene.state.requests.top_keys(inside.height.into());
+    let keys = scene.state.requests.top_keys(ranking_start(scene), inside.height.into());
     let bars: Vec<Bar> = keys.iter().map(|(key, count)| Bar { label: label(key), count: *count as u64 }).collect();
     draw_bars(canvas, area, inside, scene, &bars, scene.theme.mark);
 }
@@ -186,13 +187,23 @@ pub(super) fn draw_top_keys(canvas: &mut Canvas, area: Rect, scene: &Scene) {
 /// Draws the frame of the "Top senders" or "Top keys" panel, and returns the area inside. If there are no incoming
 /// requests to rank, this also draws a note that says so.
 fn draw_ranking_panel(canvas: &mut Canvas, area: Rect, scene: &Scene, name: &str) -> Rect {
-    let listed = scene.state.requests.newest_first().len();
-    let note = (listed > 0).then(|| Span::styled(format!("last {listed} in"), scene.theme.quiet));
+    let log = &scene.state.requests;
+    let counted = log.received_since(ranking_start(scene)).count();
+    let is_period_cut = counted == log.newest_first().len() && log.received_count() > counted as u64;
+    let scope = if is_period_cut { format!("{counted} in") } else { graph::format_period(scene) };
+    let note = (counted > 0).then(|| Span::styled(format!("last {scope}"), scene.theme.quiet));
     let inside = draw_panel(canvas, area, scene, name, note);
-    if listed == 0 {
+    if log.received_count() == 0 {
         draw_note(canvas, inside, scene, "No incoming requests yet.");
+    } else if counted == 0 {
+        draw_note(canvas, inside, scene, &format!("None in the last {}.", graph::format_period(scene)));
     }
     inside
+}
+
+/// Returns the time from which requests are ranked, so that the rankings explain what the graph shows.
+fn ranking_start(scene: &Scene) -> Timestamp {
+    scene.now.before(Duration::from_secs(graph::period_secs(scene) as u64))
 }
 
 /// A row of the table in the "By type" panel.

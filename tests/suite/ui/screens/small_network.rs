@@ -145,7 +145,7 @@ fn requests_are_described_by_what_they_are() {
     assert_shows(&screen, "2 requests received");
     assert_shows(&screen, "sent back color");
     assert_hides(&screen, "ignored");
-    assert_eq!(world.state.requests.top_keys(9), [(Key::new("color"), 1)]);
+    assert_eq!(world.state.requests.top_keys(Timestamp(0), 9), [(Key::new("color"), 1)]);
 }
 
 #[test]
