@@ -8,7 +8,7 @@ use kadscope_engine::{
         State,
         crawl::{
             Crawl,
-            census::{Census, NO_CRAWL_MESSAGE, PARTIAL_CRAWL_MESSAGE, format_size_estimate, format_table_summary},
+            census::{Census, NO_CRAWL_MESSAGE, PARTIAL_CRAWL_MESSAGE, format_table_summary},
             format_crawl_title,
         },
     },
@@ -24,7 +24,6 @@ pub struct CensusReport<'a> {
     pub title: String,
     /// A warning that the crawl is incomplete.
     pub caveat: Option<&'static str>,
-    pub estimate: Option<String>,
     /// The summary of the routing tables, if the crawl has read them.
     pub tables: Option<String>,
     /// The number of peers for each reason why they did not respond.
@@ -41,19 +40,18 @@ pub struct PeerChanges<'a> {
 
 impl<'a> CensusReport<'a> {
     /// Returns `None` if there is no crawl.
-    pub fn new(state: &'a State) -> Option<Self> {
+    pub fn new(state: &'a State, format_time: impl Fn(Timestamp) -> String) -> Option<Self> {
         let crawl = state.crawls.latest.as_deref()?;
         let census = Census::from_crawl(crawl, &state.position);
 
-        let started = format_session_time(crawl.started_at);
-        let finished = crawl.finished.as_ref().map(|(at, _)| format_session_time(*at));
+        let started = format_time(crawl.started_at);
+        let finished = crawl.finished.as_ref().map(|(at, _)| format_time(*at));
         let tables = || format_table_summary(census.table_count, census.entry_count, census.dead_entry_count);
         let changes = crawl.changes.as_ref().zip(state.crawls.previous_finished_at());
         Some(Self {
             crawl,
             title: format_crawl_title(&started, finished.as_deref(), None, crawl.discovered_count()),
             caveat: (!crawl.is_complete()).then_some(PARTIAL_CRAWL_MESSAGE),
-            estimate: census.estimated_size.map(format_size_estimate),
             tables: crawl.plan.read_tables.then(tables),
             failures: census.failures.iter().map(|(failure, count)| (failure.to_string(), *count)).collect(),
             changes: changes.map(|(changes, since)| PeerChanges {
@@ -85,7 +83,7 @@ pub fn explain_omitted_crawl(state: &State, now: Timestamp) -> Option<String> {
 }
 
 pub(super) fn format(SessionView { state, demo, now, .. }: SessionView) -> String {
-    let Some(report) = CensusReport::new(state) else {
+    let Some(report) = CensusReport::new(state, format_session_time) else {
         return explain_omitted_crawl(state, now).unwrap_or_else(|| NO_CRAWL_MESSAGE.to_owned());
     };
 
@@ -93,7 +91,6 @@ pub(super) fn format(SessionView { state, demo, now, .. }: SessionView) -> Strin
     let not_asked = if pending > 0 { format!(" · {pending} not asked") } else { String::new() };
     let mut lines = vec![format!("{} · {reached} reached · {unreachable} not reached{not_asked}", report.title)];
     lines.extend(report.caveat.map(str::to_owned));
-    lines.extend(report.estimate.clone());
     lines.extend(report.tables.clone());
 
     if let Some(PeerChanges { since, new_peers, lost_peers }) = report.changes {

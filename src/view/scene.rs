@@ -15,6 +15,7 @@ use kadscope_engine::{
         demo::LifecycleState,
         records::holders::{Changes, Holders, Providers, Subject},
     },
+    time_of_day,
 };
 
 const MAX_SMALL_NETWORK: usize = 16;
@@ -100,6 +101,17 @@ impl<'a> Scene<'a> {
 
     pub(super) fn changes_since(&self, query: &Query, holders: &Holders) -> Changes {
         self.state.changes_since(query, holders, self.ui.oracle(self.demo), self.now)
+    }
+
+    /// Formats a past moment as the time of day, such as `11:35:02`, or as its age if the clock is unknown.
+    pub(super) fn format_time(&self, at: Timestamp) -> String {
+        self.state.wall_clock_at(at).map_or_else(|| format_ago(at, self.now), time_of_day::format_time)
+    }
+
+    /// Like [`Self::format_time`], but for use in a sentence: `at 11:35:02` or `5 min ago`.
+    pub(super) fn format_when(&self, at: Timestamp) -> String {
+        let preposition = if self.state.wall_clock_at(at).is_some() { "at " } else { "" };
+        format!("{preposition}{}", self.format_time(at))
     }
 
     /// Returns `hint`, a text about keyboard shortcuts. On an exported web page, where the shortcuts do not work,

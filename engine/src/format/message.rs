@@ -7,9 +7,9 @@ use std::{
     ops::{Add, AddAssign, Deref, Range},
 };
 
-use kadscope_tap::{Key, PeerId, short_id};
+use kadscope_tap::{Key, PeerId, Timestamp, short_id};
 
-use super::counts::format_omitted;
+use super::{counts::format_omitted, format_session_time};
 
 /// A text for the user. As a string, it calls each peer by the end of its ID.
 ///
@@ -28,6 +28,8 @@ pub struct Message {
 enum Part {
     /// The name of a key, which the screen shows as it was typed.
     Key(Key),
+    /// A phrase such as `at 11:35`, which the screen shows by the clock.
+    Time(Timestamp),
     /// The end of the clause that scripts match.
     Opening,
     /// Why a command failed, or took long.
@@ -132,6 +134,22 @@ impl Message {
         match self.parts.iter().find(|(_, part)| matches!(part, Part::Key(_))) {
             Some((range, Part::Key(key))) => self.slice(0..range.start) + name(key) + self.slice(range.end..self.len()),
             _ => self.clone(),
+        }
+    }
+
+    /// Returns the phrase for a moment in the session, such as `at 11:35`.
+    pub fn at_time(at: Timestamp) -> Self {
+        Self::from(format!("at {}", format_session_time(at))).marked(Part::Time(at))
+    }
+
+    /// Replaces the phrase from [`Self::at_time`], if there is one.
+    #[must_use]
+    pub fn with_time(self, phrase: impl FnOnce(Timestamp) -> String) -> Self {
+        match self.parts.iter().find(|(_, part)| matches!(part, Part::Time(_))) {
+            Some((range, Part::Time(at))) => {
+                self.slice(0..range.start) + phrase(*at) + self.slice(range.end..self.len())
+            }
+            _ => self,
         }
     }
 

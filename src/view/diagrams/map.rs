@@ -47,6 +47,7 @@ use crate::view::{
         text,
     },
 };
+use kadscope_engine::{format::format_peer_count, state::Query};
 use tree::Tree;
 
 /// From this height on, the answer always gets two lines, so that the tree does not move as its wording changes.
@@ -63,6 +64,18 @@ pub(crate) fn draw_network(canvas: &mut Canvas, area: Rect, scene: &Scene) -> Le
         Some(target) => KeyMap::with_last_lookup(scene, target).draw(canvas, area),
         None => table::draw_in_network(canvas, area, scene),
     }
+}
+
+/// Puts the result of a crawl in front of `answer`, if the crawl is on the screen and has ended after `query`.
+fn lead_with_crawl(scene: &Scene, answer: Answer, query: Option<&Query>) -> Answer {
+    let crawl = scene.ui.visible_crawl(scene.state, scene.demo).flatten();
+    let Some((ended, summary)) = crawl.and_then(|crawl| crawl.finished.as_ref()) else { return answer };
+    if query.is_some_and(|query| query.finished.is_none_or(|finished| finished > *ended)) {
+        return answer;
+    }
+    let found = format_peer_count(summary.counts.discovered);
+    let headline = format!("The crawl found {found}, and reached {}.", summary.counts.reachable);
+    Answer::new(headline, answer.headline)
 }
 
 /// Draws the answer's headline, its explanation if there is room, and the tree below them. Returns the legend.

@@ -28,7 +28,7 @@ const BAR_WIDTH: usize = 24;
 const MAX_NAMED_PEERS: usize = 20;
 
 pub(crate) fn write(page: &mut PageWriter, scene: &Scene) {
-    let Some(report) = CensusReport::new(scene.state) else {
+    let Some(report) = CensusReport::new(scene.state, |at| scene.format_time(at)) else {
         let omitted = explain_omitted_crawl(scene.state, scene.now);
         page.paragraph(omitted.as_deref().unwrap_or_else(|| no_crawl_message(scene)));
         return;
@@ -52,7 +52,6 @@ fn write_summary(page: &mut PageWriter, scene: &Scene, report: &CensusReport) {
         None => page.field("peers", &format_crawl_progress(report.crawl, scene.now)),
     }
     page.optional_field("", report.caveat);
-    page.optional_field("estimate", report.estimate.as_ref());
     page.field("tables", report.tables.as_deref().unwrap_or("not read; use `crawl --tables`"));
 }
 
@@ -68,7 +67,7 @@ fn write_failures(page: &mut PageWriter, scene: &Scene, report: &CensusReport) {
 /// Writes which peers are new or lost since the previous crawl.
 fn write_changes(page: &mut PageWriter, scene: &Scene, changes: &PeerChanges) {
     let PeerChanges { since, new_peers, lost_peers } = *changes;
-    page.heading(&format!("Since the crawl at {}", text::format_session_time(since)));
+    page.heading(&format!("Since the crawl {}", scene.format_when(since)));
     if new_peers.is_empty() && lost_peers.is_empty() {
         page.paragraph("no new or lost peers");
     }
@@ -144,7 +143,7 @@ pub(crate) fn write_peer_section(page: &mut PageWriter, scene: &Scene, peer: &Pe
     let Some(number) = crawl.index_of(peer) else { return };
 
     let at = crawl.finished.as_ref().map_or(crawl.started_at, |(at, _)| *at);
-    page.heading(&format!("In the crawl at {}", text::format_session_time(at)));
+    page.heading(&format!("In the crawl {}", scene.format_when(at)));
     page.field_lines("reached", vec![reach_label(scene, crawl, crawled_peer)]);
     page.optional_field("error", crawled_peer.failure.as_ref());
     page.optional_field("address", crawled_peer.address.as_ref());

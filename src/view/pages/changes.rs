@@ -4,25 +4,30 @@ use std::time::Duration;
 
 use crate::view::{
     Scene,
-    panes::routing_changes::{describe_change, format_change},
-    widgets::{line, page_writer::PageWriter, text},
+    panes::routing_changes::{folded_rows, format_change, row_lines},
+    widgets::page_writer::PageWriter,
 };
 use kadscope_engine::{
     command::ChangeFilter,
-    dht::{ChangeCause, RoutingChange, Timestamp},
+    dht::{RoutingChange, Timestamp},
     format::format_exact_duration,
     state::{
-        filter::matches_filter,
-        peers::changes::{NO_CHANGES_MESSAGE, NO_MATCHING_CHANGES_MESSAGE},
+        filter::{matches_filter, matches_row},
+        peers::changes::{NO_CHANGES_MESSAGE, NO_MATCHING_CHANGES_MESSAGE, is_refusal},
     },
-    time_of_day,
 };
 
+/// The page ends after this many changes, not counting the refusals between them.
 const MAX_LISTED_CHANGES: usize = 500;
 
 pub(crate) fn write(page: &mut PageWriter, scene: &Scene, filter: ChangeFilter) {
     let Scene { state, now, .. } = *scene;
-    let mut changes = state.routing_changes.matching(now, filter).take(MAX_LISTED_CHANGES).peekable();
+    let mut count = 0;
+    let is_listed = |(_, change): &&(Timestamp, RoutingChange)| {
+        count += usize::from(!is_refusal(change));
+        count <= MAX_LISTED_CHANGES
+    };
+    let mut changes = state.routing_changes.matching(now, filter).take_while(is_listed).peekable();
     if let Some(reason) = state.explain_excluded_servers() {
         page.paragraph(&reason);
         page.blank_line();
@@ -34,7 +39,7 @@ pub(crate) fn write(page: &mut PageWriter, scene: &Scene, filter: ChangeFilter) 
 
     let pattern = scene.ui.active_filter();
     let is_match = |at: Timestamp, change: &RoutingChange| {
-        pattern.is_empty() || matches_filter(pattern, &format_change(scene, at, change))
+        pattern.is_empty() || matches_row(pattern, |term| matches_filter(term, &format_change(scene, at, change)))
     };
     let mut changes: Vec<_> = changes.filter(|(at, change)| is_match(*at, change)).collect();
     scene.ui.orders().sort_changes(&mut changes, scene.demo);
@@ -42,16 +47,16 @@ pub(crate) fn write(page: &mut PageWriter, scene: &Scene, filter: ChangeFilter) 
         return page.paragraph(&format!("No change matches “{pattern}”. Press Esc to clear the filter."));
     }
 
-    for (at, change) in changes {
-        let time = format!("{:>7}  ", format_time(scene, *at));
-        let lines = describe_change(scene, *at, change, page.width.saturating_sub(time.len()));
-        page.lines.extend(line::hanging_indent(&time, time.len(), scene.theme.quiet, lines));
+    let rows: Vec<(Timestamp, String)> = if pattern.is_empty() && filter.peer.is_none() {
+        folded_rows(scene, &changes).collect()
+    } else {
+        changes.iter().map(|(at, change)| (*at, format_change(scene, *at, change))).collect()
+    };
+    for (at, description) in &rows {
+        page.lines.extend(row_lines(scene, *at, description, page.width));
     }
 
-    let is_inferred = |change: &RoutingChange| matches!(change.cause, Some(ChangeCause::Answered(_)));
-    let has_inferred =
-        state.routing_changes.matching(now, filter).take(MAX_LISTED_CHANGES).any(|(_, change)| is_inferred(change));
-    if has_inferred {
+    if rows.iter().any(|(_, description)| description.starts_with('~')) {
         page.blank_line();
         page.paragraph("~ marks an inferred change, since kad does not report dropped pending peers.");
     }
@@ -69,7 +74,7 @@ pub(crate) fn format_period(scene: &Scene, period: Duration) -> String {
     if scene.now.since(start) >= period {
         format!("last {}", format_exact_duration(period))
     } else {
-        format!("since {}", format_time(scene, start))
+        format!("since {}", scene.format_time(start))
     }
 }
 
@@ -83,10 +88,5 @@ fn describe_no_changes(scene: &Scene, filter: ChangeFilter) -> String {
     }
     let start = state.history_start().changes;
     let start = filter.period.map_or(start, |period| start.max(scene.now.before(period)));
-    format!("No changes since {}.", format_time(scene, start))
-}
-
-/// Formats the time of day, or the time since the start of the session if the clock is unknown.
-fn format_time(scene: &Scene, at: Timestamp) -> String {
-    scene.state.wall_clock_at(at).map_or_else(|| text::format_session_time(at), time_of_day::format_time)
+    format!("No changes since {}.", scene.format_time(start))
 }

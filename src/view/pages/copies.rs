@@ -21,7 +21,7 @@ use crate::{
 use kadscope_engine::{
     dht::{Key, PeerId, SignedValue, TAIL, Timestamp},
     event::{CopyStatus, PeerCopy, ProviderStatus, RecordKind},
-    format::preview_value_with_limit,
+    format::{format_peer_count, preview_value_with_limit},
     state::{
         Peer, Query,
         records::{
@@ -48,10 +48,7 @@ pub(crate) fn write(page: &mut PageWriter, scene: &Scene, key: &Key, kind: Recor
     let last = &rounds.latest;
     let query = scene.state.queries.get(last.query);
     let outcome = query.and_then(Query::format_result).map(|message| names::render(scene, &message));
-    page.optional_field(
-        "last round",
-        outcome.map(|outcome| format!("{} · {outcome}", text::format_session_time(last.at))),
-    );
+    page.optional_field("last round", outcome.map(|outcome| format!("{} · {outcome}", scene.format_time(last.at))));
 
     let holders = scene.holders(Subject::new(kind, key));
     let is_replaced = query.is_some_and(|query| scene.changes_since(query, &holders).is_value_replaced);
@@ -100,9 +97,7 @@ fn write_without_rounds(page: &mut PageWriter, scene: &Scene, key: &Key, kind: R
     } else {
         "Finding the peers closest to the key and requesting the record from each of them."
     });
-    if let Some(since) = format_running_round(scene, key, kind) {
-        page.paragraph(&since);
-    }
+    page.optional_field("this round", format_running_round(scene, key, kind));
 }
 
 fn write_peer_table(
@@ -134,8 +129,11 @@ fn write_peer_table(
 fn format_running_round(scene: &Scene, key: &Key, copy_kind: RecordKind) -> Option<String> {
     let is_open = |query: &&Query| query.finished.is_none() || query.has_pending_checks();
     let rounds = scene.state.queries.iter().filter(|query| query.kind == copy_kind.query_kind() && query.key == *key);
-    let since = text::format_session_time(rounds.filter(is_open).map(|query| query.started).min()?);
-    Some(format!("started at {since}; waiting for the remaining peers to respond"))
+    let query = rounds.filter(is_open).min_by_key(|query| query.started)?;
+    let counts = query.counts(scene.now);
+    let responded = format_peer_count(counts.responses as usize);
+    let awaited = if query.finished.is_some() { query.outcome.unconfirmed.len() } else { counts.pending as usize };
+    Some(format!("started {}; {responded} responded, {awaited} awaited", scene.format_when(query.started)))
 }
 
 /// Writes the number of rounds, and a chart of how many of the closest peers had the key in each.
@@ -146,12 +144,7 @@ fn write_history(page: &mut PageWriter, scene: &Scene, rounds: &CopyRounds) {
         return;
     }
 
-    let period = format!(
-        "{} rounds, {}–{}",
-        rounds.summaries.len(),
-        text::format_session_time(first.at),
-        text::format_session_time(last.at)
-    );
+    let period = format!("{} rounds since {}", rounds.summaries.len(), scene.format_time(first.at));
     let first_drawn = rounds.summaries.len().saturating_sub(MAX_DRAWN_ROUNDS);
     let counts: Vec<_> =
         rounds.summaries.iter().skip(first_drawn).map(|round| Some(round.holder_count as u64)).collect();
@@ -246,9 +239,7 @@ fn format_details(scene: &Scene, rounds: &CopyRounds, copy: &PeerCopy, has_other
             let is_newcomer =
                 |peer: &&Peer| peer.discovered_at > FIRST_MINUTE && scene.demo.index_of(&copy.peer).is_none();
             let known = scene.state.peers.get(&copy.peer).filter(is_newcomer);
-            known.map_or_else(String::new, |peer| {
-                format!("first seen at {}", text::format_session_time(peer.discovered_at))
-            })
+            known.map_or_else(String::new, |peer| format!("first seen {}", scene.format_when(peer.discovered_at)))
         }
     }
 }

@@ -32,7 +32,8 @@ pub(crate) fn write(page: &mut PageWriter, scene: &Scene) {
     // Check every notice, because only some may have a time of day: a timestamp can be outside the range of the system
     // clock, which is small on Windows.
     let has_wall_clock = notices.iter().any(|notice| state.wall_clock_at(notice.at).is_some());
-    let time_width = if has_wall_clock { 17 } else { 7 };
+    let session_time_width = text::format_session_time(scene.now).len().max("0:00:00".len());
+    let time_width = session_time_width + if has_wall_clock { "00:00:00  ".len() } else { 0 };
     let text_width = page.width.saturating_sub(time_width + 2);
     for notice in &notices {
         let wall_clock = state.wall_clock_at(notice.at).map(time_of_day::format_time).unwrap_or_default();

@@ -81,7 +81,7 @@ fn write_history(page: &mut PageWriter, scene: &Scene, record: &RecordEntry) {
     entries.sort_by_key(|(at, _)| Reverse(*at));
 
     for (at, description) in entries {
-        page.field(&at.map_or("earlier, time unknown".to_owned(), text::format_session_time), &description);
+        page.field(&at.map_or("earlier, time unknown".to_owned(), |at| scene.format_time(at)), &description);
     }
     if record.expires_at.is_some() && !runs_upkeep(&scene.state.session) {
         page.blank_line();

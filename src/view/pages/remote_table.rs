@@ -39,13 +39,13 @@ const MAP_HEIGHT: u16 = 18;
 pub(crate) fn write(page: &mut PageWriter, scene: &Scene, owner: &PeerId) {
     let read = scene.state.remote_tables.get(owner);
     if let Some((at, reason)) = scene.state.remote_tables.failed_read(owner) {
-        let at = text::format_session_time(*at);
+        let when = scene.format_when(*at);
         let name = names::id(scene, owner);
-        page.paragraph(&match read.map(|read| text::format_session_time(read.read_at)) {
+        page.paragraph(&match read.map(|read| scene.format_time(read.read_at)) {
             Some(before) => {
-                format!("Could not refresh the table at {at}: {reason}. Showing the table as of {before}.")
+                format!("Could not refresh the table {when}: {reason}. Showing the table as of {before}.")
             }
-            None => format!("Could not read the table at {at}: {reason}. Run `table {name}` to try again."),
+            None => format!("Could not read the table {when}: {reason}. Run `table {name}` to try again."),
         });
         page.blank_line();
     }
@@ -92,7 +92,7 @@ pub(crate) fn write(page: &mut PageWriter, scene: &Scene, owner: &PeerId) {
 }
 
 fn write_summary(page: &mut PageWriter, scene: &Scene, read: &TableSnapshot, added: &[PeerId], removed: &[PeerId]) {
-    let status = format!("at {}, {}", text::format_session_time(read.read_at), read.table.describe_completeness());
+    let status = format!("{}, {}", scene.format_when(read.read_at), read.table.describe_completeness());
     page.field("read", &status);
 
     let local_peer = scene.state.session.peer;
@@ -112,7 +112,7 @@ fn write_summary(page: &mut PageWriter, scene: &Scene, read: &TableSnapshot, add
     if let Some((previous_time, _)) = &read.previous {
         let added = names::format_list(scene, added, MAX_NAMED_PEERS);
         let removed = names::format_list(scene, removed, MAX_NAMED_PEERS);
-        page.field("changes", &format_changes(&text::format_session_time(*previous_time), &added, &removed));
+        page.field("changes", &format_changes(&scene.format_time(*previous_time), &added, &removed));
     }
     if let Some((missing, gone)) = read.discrepancies() {
         let missing = names::format_list(scene, &missing, MAX_NAMED_PEERS);

@@ -124,14 +124,19 @@ pub(crate) fn full(scene: &Scene, peer: &PeerId) -> String {
 
 /// Returns the text of a message, with a label for each peer that it mentions.
 pub(crate) fn render(scene: &Scene, message: &Message) -> String {
-    scene.state.label_key_in(message).with_names(|peer| Some(short(scene, peer)))
+    for_screen(scene, message).with_names(|peer| Some(short(scene, peer)))
 }
 
 /// Like [`render`], but for the result of a command. If the user has chosen the IDs of the demo nodes, the nodes are
 /// always named in binary (`1010` rather than `n10`), as in a script's output.
 pub(crate) fn render_result(scene: &Scene, message: &Message) -> String {
     let label = |peer: &PeerId| Label { id: scene.demo.short_name(peer), ..Label::short(scene, peer) };
-    scene.state.label_key_in(message).with_names(|peer| Some(label(peer).to_string()))
+    for_screen(scene, message).with_names(|peer| Some(label(peer).to_string()))
+}
+
+/// Names the key in a message as it was typed, and gives its time by the clock.
+fn for_screen(scene: &Scene, message: &Message) -> Message {
+    scene.state.label_key_in(message).with_time(|at| scene.format_when(at))
 }
 
 /// Returns the label of a key for use in a sentence.

@@ -1,5 +1,6 @@
 //! Whole screens as text snapshots, and rules that hold for every screen at any size.
 
+mod busy_network;
 mod colors;
 mod consistency;
 mod crawl;

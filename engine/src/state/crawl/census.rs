@@ -1,4 +1,4 @@
-//! Statistics of a crawl: implementations, protocols, failures, keyspace density and the estimated network size.
+//! Statistics of a crawl: implementations, protocols, failures and keyspace density.
 
 use std::collections::BTreeMap;
 
@@ -16,8 +16,6 @@ pub const PARTIAL_CRAWL_MESSAGE: &str = "Incomplete crawl: these results cover o
 
 /// The longest prefix for which the density is measured.
 const MAX_PREFIX_LEN: u16 = 24;
-/// The number of closest peers from which the network size is estimated. The error is below 25% two times out of three.
-const SAMPLE_SIZE: usize = 20;
 
 /// Aggregate statistics about the peers that a crawl found.
 #[derive(Clone, PartialEq, Debug, Default)]
@@ -36,8 +34,6 @@ pub struct Census {
     /// Each item is a prefix length, the number of peers that share such a prefix with the center, and the number
     /// expected from a uniform distribution. The list is empty unless the crawl ran to completion.
     pub density: Vec<(u16, usize, f64)>,
-    /// The network size, estimated from the distances of the closest peers, or `None` if there are too few peers.
-    pub estimated_size: Option<f64>,
     /// The total number of entries in the routing tables that were read.
     pub entry_count: usize,
     /// How many of those entries are unreachable.
@@ -91,12 +87,11 @@ impl Census {
         census.protocols = rank_by_count(protocols);
         census.failures = rank_by_count(failure_counts.into_iter().map(|(failure, count)| (failure.clone(), count)));
 
-        // A partial crawl is biased by the route that it took, so it says nothing about density or size.
+        // A partial crawl is biased by the route that it took, so it says nothing about density.
         if crawl.is_complete() {
             let reached = crawl.peers.iter().filter(|entry| entry.reachability.is_reached());
             let distances: Vec<Distance> = reached.map(|entry| entry.position.distance(center)).collect();
             census.density = measure_density(&distances);
-            census.estimated_size = estimate_network_size(distances.iter().map(Distance::as_fraction).collect());
         }
         census
     }
@@ -120,22 +115,6 @@ fn measure_density(distances: &[Distance]) -> Vec<(u16, usize, f64)> {
         .collect()
 }
 
-/// Estimates the network size from peer distances, given as fractions of the keyspace.
-///
-/// The estimate is the slope of the least-squares line through the origin and the points (distance, rank) of the
-/// closest peers.
-fn estimate_network_size(mut distances: Vec<f64>) -> Option<f64> {
-    if distances.len() <= SAMPLE_SIZE {
-        return None;
-    }
-    distances.sort_by(f64::total_cmp);
-    distances.truncate(SAMPLE_SIZE);
-
-    let sum_of_products: f64 = distances.iter().zip(1_u32..).map(|(distance, rank)| distance * f64::from(rank)).sum();
-    let sum_of_squares: f64 = distances.iter().map(|distance| distance * distance).sum();
-    (sum_of_squares > 0.0).then(|| sum_of_products / sum_of_squares)
-}
-
 /// Returns an agent name without its version, such as `kubo` for `kubo/0.34.1/desktop` and `lotus` for `lotus-1.28.1`.
 fn strip_version(agent: &str) -> String {
     let starts_version = |&(index, separator): &(usize, &str)| {
@@ -155,10 +134,6 @@ fn strip_version(agent: &str) -> String {
     version.map_or(agent, |(index, _)| &agent[..index]).to_owned()
 }
 
-pub fn format_size_estimate(size: f64) -> String {
-    format!("about {size:.0} peers (±25%), based on the distances to this node's {SAMPLE_SIZE} closest peers")
-}
-
 pub fn format_table_summary(table_count: usize, total_entries: usize, dead_entries: usize) -> String {
     format!(
         "{} read: {}, {dead_entries} pointing to unreachable peers",
@@ -170,7 +145,6 @@ pub fn format_table_summary(table_count: usize, total_entries: usize, dead_entri
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::dht::PeerId;
 
     #[test]
     fn version_is_stripped_from_agent() {
@@ -189,23 +163,5 @@ mod tests {
         ] {
             assert_eq!(strip_version(agent), name, "{agent}");
         }
-    }
-
-    #[test]
-    fn network_size_is_estimated_from_closest_peers() {
-        for size in [100, 1_000, 10_000] {
-            let center = Position::from_preimage(b"here");
-            let estimates: Vec<f64> = (0..20)
-                .map(|_| {
-                    let distances =
-                        (0..size).map(|_| Position::from_peer(&PeerId::random()).distance(&center).as_fraction());
-                    estimate_network_size(distances.collect()).expect("the network is larger than the sample")
-                })
-                .collect();
-            let mean = estimates.iter().sum::<f64>() / 20.0;
-            let expected = f64::from(size);
-            assert!((0.6 * expected..1.6 * expected).contains(&mean), "estimated {mean} for {size} peers");
-        }
-        assert_eq!(estimate_network_size(vec![0.5; SAMPLE_SIZE]), None);
     }
 }

@@ -6,7 +6,7 @@ use super::{
     arrange_and_draw,
     builder::{Source, TreeBuilder},
     copies::Copies,
-    draw_answer_and_tree, draw_tree,
+    draw_answer_and_tree, draw_tree, lead_with_crawl,
     mark::Mark,
     tree::{Bracket, Center, Request, Tree},
 };
@@ -127,7 +127,11 @@ impl<'a> KeyMap<'a> {
             return (tree, None);
         }
         tree.route = self.route_distances(&route);
-        (tree, self.answer(&copies, &closer_faults))
+        let answer = self.answer(&copies, &closer_faults);
+        match self.role {
+            Role::Standalone => (tree, answer.map(|answer| lead_with_crawl(scene, answer, self.query))),
+            _ => (tree, answer),
+        }
     }
 
     fn shows_hops(&self) -> bool {

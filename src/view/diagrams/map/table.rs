@@ -58,7 +58,7 @@ pub(crate) fn draw_empty_table(canvas: &mut Canvas, area: Rect, scene: &Scene) -
 pub(super) fn draw_in_network(canvas: &mut Canvas, area: Rect, scene: &Scene) -> Legend {
     let source = Source::widest(scene);
     let tree = own_tree(scene, source, source.pane());
-    draw_answer_and_tree(canvas, area, scene, &answer(scene, &tree), &tree)
+    draw_answer_and_tree(canvas, area, scene, &super::lead_with_crawl(scene, answer(scene, &tree), None), &tree)
 }
 
 /// Draws the map of the routing table that another peer returned, and returns its legend.

@@ -22,9 +22,9 @@ use crate::view::{
     },
 };
 use kadscope_engine::{
-    dht::{Bucket, Change, ChangeCause, PeerId, RoutingChange, Timestamp, kad_index},
-    format::{format_omitted, pluralize},
-    state::PeerStatus,
+    dht::{Bucket, Change, ChangeCause, Entry, PeerId, RoutingChange, Timestamp, kad_index},
+    format::{format_omitted, inflect, pluralize},
+    state::{Peer, PeerStatus},
 };
 
 const MAX_HISTORY_ROWS: usize = 8;
@@ -99,10 +99,17 @@ fn answer(scene: &Scene, cpl: u16, bucket: Option<&Bucket>) -> Answer {
             "The next server with this prefix that this node connects to gets a slot at once.",
         )
     } else if bucket.entries.iter().all(|entry| peer_status::status(scene, &entry.peer) == PeerStatus::Connected) {
-        Answer::new(
-            "Full of connected peers.",
-            "Newcomers are turned away, because Kademlia prefers old peers that still respond.",
-        )
+        let is_silent = |entry: &&Entry| state.peers.get(&entry.peer).is_some_and(Peer::is_silent);
+        match bucket.entries.iter().filter(is_silent).count() {
+            0 => Answer::new(
+                "Full of connected peers.",
+                "Newcomers are turned away, because Kademlia prefers old peers that still respond.",
+            ),
+            count => Answer::new(
+                format!("Full, and {} {} silent.", pluralize(count, "peer"), inflect(count, "is", "are")),
+                "Newcomers are turned away, because a peer keeps its slot for as long as it is connected.",
+            ),
+        }
     } else {
         let occasion = match (state.session.is_demo(), state.chosen_ids()) {
             (false, _) => "a newcomer needs a slot, this node",

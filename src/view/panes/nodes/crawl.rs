@@ -138,9 +138,9 @@ fn draw_progress(canvas: &mut Canvas, area: Rect, scene: &Scene, crawl: &Crawl) 
 
 fn title(scene: &Scene, crawl: &Crawl, crawl_list: &CrawlList) -> Vec<Part> {
     let Scene { state, theme, ui, .. } = *scene;
-    let ended = crawl.finished.as_ref().map(|(at, _)| text::format_session_time(*at));
+    let ended = crawl.finished.as_ref().map(|(at, _)| scene.format_time(*at));
     let listed = (crawl_list.len() < crawl.peers.len()).then_some(crawl_list.len());
-    let started = text::format_session_time(crawl.started_at);
+    let started = scene.format_time(crawl.started_at);
     let mut title = vec![
         part(0, format_crawl_title(&started, ended.as_deref(), listed, crawl.discovered_count()), theme.strong),
         part(3, format!("{} reached", crawl.counts.reachable), theme.good),

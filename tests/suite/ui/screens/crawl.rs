@@ -222,3 +222,20 @@ fn map_does_not_count_another_value_as_a_copy() {
     assert_shows(&map, "1 node had a different value");
     assert_shows(&map, "on only 19 of its 20 closest known peers");
 }
+
+#[test]
+fn census_counts_the_peers_without_estimating_them() {
+    let screen = crawled_twice().with_page(Page::Census).screen(120, 40);
+    assert_shows(&screen, "Since the crawl 1 min ago");
+    assert_hides(&screen, "estimate");
+}
+
+#[test]
+fn copies_page_counts_the_responses_while_its_lookup_runs() {
+    let mut world = copies_in_progress();
+    for number in 1..=3 {
+        world.send(88.0, 9, RpcKind::GetValue, id(number), ASKED);
+    }
+    world.send(89.0, 9, RpcKind::GetValue, id(1), answered(Vec::new()));
+    assert_shows(&world.screen(120, 40), "1 peer responded, 2 awaited");
+}

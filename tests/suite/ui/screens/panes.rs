@@ -128,7 +128,7 @@ pub(super) fn lan(numbers: impl IntoIterator<Item = u16>) -> World {
 
 /// Returns a local network with unusual peers: a client, one with a hostile agent, one whose announcement has expired,
 /// one that serves another DHT, one behind a relay, and one without an address.
-fn mixed_lan() -> World {
+pub(super) fn mixed_lan() -> World {
     let mut world = lonely();
     connect_by_mdns(&mut world, 1, "kadscope/0.1.0", &[PROTOCOL]);
     connect_by_mdns(&mut world, 2, "rust-libp2p/0.57.1", &[]);

@@ -68,7 +68,7 @@ fn with_records() -> World {
 }
 
 /// Returns a node that has sent and received requests for 50 seconds.
-fn with_requests() -> World {
+pub(super) fn with_requests() -> World {
     let mut world = with_records();
     world.start_query(40.0, 1, Kind::Get, "greeting");
     for n in 1..60_u16 {

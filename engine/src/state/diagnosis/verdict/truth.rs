@@ -7,8 +7,7 @@ use crate::{
     command::format_key,
     dht::{Kind, PeerId, REPLICATION_INTERVAL},
     format::{
-        Message, format_exact_duration, format_long_duration, format_peer_count, format_session_time, inflect,
-        pluralize, sanitize_input,
+        Message, format_exact_duration, format_long_duration, format_peer_count, inflect, pluralize, sanitize_input,
     },
     state::{
         Query, State,
@@ -25,7 +24,7 @@ const STALE_CRAWL_AGE: Duration = Duration::from_secs(5 * 60);
 /// Returns a sentence that compares the result with the truth, or `None` if the truth is unknown or adds nothing.
 pub(super) fn compare_with_truth(query: &Query, state: &State) -> Option<Message> {
     if let Some(comparison) = compare_with_crawl(query) {
-        return Some(comparison.into());
+        return Some(comparison);
     }
 
     let score = score_query(query, state).filter(|score| score.closest_count > 0)?;
@@ -251,7 +250,7 @@ fn describe_lost_value(state: &State) -> String {
 }
 
 /// Describes how many of the closest peers known from a crawl responded, or stored the record.
-fn compare_with_crawl(query: &Query) -> Option<String> {
+fn compare_with_crawl(query: &Query) -> Option<Message> {
     let crawl = query.crawl_closest.as_ref()?;
     let lookup = query.lookup()?;
     if query.kind == Kind::Bootstrap || query.responses == 0 {
@@ -269,12 +268,9 @@ fn compare_with_crawl(query: &Query) -> Option<String> {
     } else {
         String::new()
     };
-    Some(format!(
-        "{action} {count} of the {} closest peers known from the crawl at {} ({} reached{age_note})",
-        crawl.closest.len(),
-        format_session_time(crawl.crawled_at),
-        format_peer_count(crawl.responder_count)
-    ))
+    let finding = format!("{action} {count} of the {} closest peers known from the crawl ", crawl.closest.len());
+    let size = format!(" ({} reached{age_note})", format_peer_count(crawl.responder_count));
+    Some(Message::from(finding) + Message::at_time(crawl.crawled_at) + size)
 }
 
 fn format_share_of_closest(score: &QueryScore, count: usize) -> String {

@@ -220,17 +220,30 @@ impl Copies<'_> {
         let mut remarks: Vec<String> = self.describe_other_values().into_iter().collect();
         remarks.extend(self.describe_newcomers());
         remarks.extend(describe_faults(closer_faults));
-        let unchecked = self.count_closest(|peer| !self.is_checked(peer));
-        if unchecked > 0 && self.target.kind == RecordKind::Value && !self.scene.hides.holders && !self.is_storing {
-            let verb = inflect(unchecked, "was", "were");
-            let lookup = self
-                .query
-                .filter(|query| query.finished.is_some() && query.kind != Kind::Closest)
-                .and_then(Query::lookup);
-            let has_responded = |peer: &PeerId| lookup.is_some_and(|lookup| lookup.has_response_from(peer));
-            let was_checked_once = self.closest.iter().any(|peer| !self.is_checked(peer) && has_responded(peer));
-            let since = if was_checked_once { " since the lookup" } else { "" };
-            remarks.push(format!("{} {verb} not checked{since}.", pluralize(unchecked, "close peer")));
+        if self.target.kind == RecordKind::Value && !self.scene.hides.holders && !self.is_storing {
+            remarks.extend(self.describe_unchecked());
+        }
+        remarks
+    }
+
+    /// Says why nothing is known about some of the closest peers.
+    fn describe_unchecked(&self) -> Vec<String> {
+        let query = self.query.filter(|query| query.finished.is_some() && query.kind != Kind::Closest);
+        let lookup = query.and_then(Query::lookup);
+        let has_responded = |peer: &PeerId| lookup.is_some_and(|lookup| lookup.has_response_from(peer));
+        let was_asked = |peer: &PeerId| lookup.and_then(|lookup| lookup.peer(peer)?.requested_at).is_some();
+        let unchecked = self.closest.iter().filter(|peer| !self.is_checked(peer));
+        let (silent, others): (Vec<&PeerId>, Vec<&PeerId>) =
+            unchecked.partition(|peer| was_asked(peer) && !has_responded(peer));
+
+        let mut remarks = Vec::new();
+        if !silent.is_empty() {
+            remarks.push(format!("{} did not respond.", pluralize(silent.len(), "close peer")));
+        }
+        if !others.is_empty() {
+            let verb = inflect(others.len(), "was", "were");
+            let since = if others.iter().copied().any(has_responded) { " since the lookup" } else { "" };
+            remarks.push(format!("{} {verb} not checked{since}.", pluralize(others.len(), "close peer")));
         }
         remarks
     }

@@ -292,13 +292,18 @@ impl Pile<'_> {
     fn format_tally(&self, mark: Mark, count: usize, max_lines: usize) -> Vec<String> {
         let count = format_compact(count);
         // If the pile's size already reads "72 known", say "in table" here, so that "known" has only one meaning.
-        let word = if mark.tally_word() == self.grid.tree.unit { "in table" } else { mark.tally_word() };
+        let is_table_count = mark.tally_word() == self.grid.tree.unit;
+        let word = if is_table_count { "in table" } else { mark.tally_word() };
         let mut wordings = vec![vec![format!("{count} {word}")], vec![count.clone(), word.to_owned()]];
         // Put `×` in parentheses, because "13k ×" next to "6k ×" would read as a multiplication.
         if mark.glyph() == Mark::Stopped.glyph() {
             wordings.push(vec![format!("{count}({})", mark.glyph())]);
         } else {
             wordings.insert(1, vec![format!("{count} {}", mark.glyph())]);
+        }
+        // `○` means "not connected" in the routing table beside the map.
+        if is_table_count {
+            wordings.insert(1, vec![format!("{count} kept")]);
         }
         // As a last resort, fill the row with glyphs. This never overstates the count, because a number that is too
         // long to fit is greater than the column's width.

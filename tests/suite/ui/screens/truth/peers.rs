@@ -5,6 +5,8 @@ use std::net::TcpListener;
 use kadscope::report::{self, SessionView};
 use kadscope_engine::{
     command::{ChangeFilter, Listing},
+    dht::GREETING_DELAY,
+    format::format_session_time,
     node,
     state::Peer,
 };
@@ -85,6 +87,48 @@ async fn peer_that_is_left_behind_during_its_dial_is_silent_in_every_pane() {
     for pane in [Pane::Peers, Pane::Buckets, Pane::Queries] {
         assert_shows(&draw(&world).pane_text(pane), &format!("∅ {}", world.name(&id(7))));
     }
+
+    alice.run_ok("put color blue").await;
+    alice.run_ok("get color").await;
+    assert_shows(&draw(&world_of(&alice).with_pane(Pane::Nodes)).text(), "1 close peer did not respond.");
+}
+
+#[tokio::test]
+async fn result_stays_when_a_peer_leaves() {
+    let bob = join(&[], |config| config.name = Some("bob".to_owned())).await;
+    let mut alice = join(&[&bob], |_| {}).await;
+    // A peer that leaves sooner is only a visitor.
+    tokio::time::sleep(GREETING_DELAY).await;
+    alice.run_ok("put color blue").await;
+
+    let peer = bob.state.session.peer;
+    bob.stop().await;
+    alice.wait_for_state(|state| state.peers.get(&peer).is_some_and(Peer::has_left)).await;
+    for (width, height) in [(80, 24), (147, 15), (120, 30)] {
+        let screen = world_of(&alice).with_pane(Pane::Requests).screen(width, height);
+        assert_shows(&screen, "acknowledged by 1 of 1");
+        assert_shows(line_with(&screen, " left"), "bob");
+    }
+}
+
+#[tokio::test]
+async fn crawl_leads_the_headline_until_the_next_query() {
+    let bob = join(&[], |_| {}).await;
+    let mut alice = join(&[&bob], |_| {}).await;
+    alice.run_ok("put color blue").await;
+    alice.run_ok("crawl").await;
+    let f6 = draw(&world_of(&alice).with_pane(Pane::Nodes)).text();
+    assert_shows(line_with(&f6, "The crawl found 1 peer, and reached 1."), "“color”");
+
+    alice.run_ok("get color").await;
+    let world = world_of(&alice).with_pane(Pane::Nodes);
+    assert_hides(&draw(&world).text(), "The crawl found");
+
+    let (ended, _) = world.state.crawls.latest.as_ref().and_then(|crawl| crawl.finished.as_ref()).expect("it ended");
+    let screen = World { now: ended.after(Duration::from_secs(120)), ..world.clone() }.screen(200, 55);
+    assert_shows(&screen, "from the crawl 2 min ago");
+    let notice = world.state.notices.last().expect("the get has a result").kind.text();
+    assert_shows(&notice, &format!("from the crawl at {}", format_session_time(*ended)));
 }
 
 #[tokio::test]
