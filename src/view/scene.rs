@@ -18,7 +18,7 @@ use kadscope_engine::{
     time_of_day,
 };
 
-const MAX_SMALL_NETWORK: usize = 16;
+pub(super) const MAX_SMALL_NETWORK: usize = 16;
 const NODES_PER_STEP: usize = 4;
 
 /// Everything that a frame is drawn from.

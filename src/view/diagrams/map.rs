@@ -37,17 +37,18 @@ pub(crate) use table::{draw_empty_table, draw_own_table, draw_remote_table};
 
 use ratatui::{layout::Rect, text::Span};
 
+use crate::ui::Pane;
 use crate::view::{
     Scene,
     widgets::{
-        canvas::{Canvas, split_top, to_u16},
-        frame::Legend,
+        canvas::{Canvas, padded, split_top, to_u16},
+        frame::{self, Legend},
         line,
         page_writer::Answer,
         text,
     },
 };
-use kadscope_engine::{format::format_peer_count, state::Query};
+use kadscope_engine::{dht::Kind, format::format_peer_count, state::Query};
 use tree::Tree;
 
 /// From this height on, the answer always gets two lines, so that the tree does not move as its wording changes.
@@ -63,6 +64,24 @@ pub(crate) fn draw_network(canvas: &mut Canvas, area: Rect, scene: &Scene) -> Le
     match scene.ui.sort_target(scene.state) {
         Some(target) => KeyMap::with_last_lookup(scene, target).draw(canvas, area),
         None => table::draw_in_network(canvas, area, scene),
+    }
+}
+
+/// Draws a divider that has the map's heading, and below it the map for `query`. Returns the legend.
+pub(crate) fn draw_below_lookup(canvas: &mut Canvas, area: Rect, scene: &Scene, query: &Query) -> Legend {
+    let (tree, answer) = match query.kind {
+        Kind::Bootstrap => (table::own_table_tree(scene, Pane::Peers), None),
+        _ => KeyMap::for_query(scene, query).build(),
+    };
+    let tree = Tree { has_divider: true, ..tree };
+
+    let (divider, rest) = split_top(area, 1);
+    let (title, note) = tree.heading(padded(divider).width.saturating_sub(2).into());
+    frame::draw_divider(canvas, divider, scene, vec![Span::raw(title)]);
+    frame::draw_note_on_divider(canvas, divider, scene, note);
+    match answer {
+        Some(answer) => draw_answer_and_tree(canvas, padded(rest), scene, &answer, &tree),
+        None => draw_tree(canvas, padded(rest), scene, &tree),
     }
 }
 
@@ -94,18 +113,18 @@ fn draw_answer_and_tree(canvas: &mut Canvas, area: Rect, scene: &Scene, answer: 
     }
     let (top, rest) = split_top(area, to_u16(height));
     canvas.write_lines(top, lines);
-    arrange_and_draw(canvas, rest, scene, tree, least_height(canvas, area))
+    arrange_and_draw(canvas, rest, scene, tree, least_height(canvas, area, tree))
 }
 
 /// Draws a tree, and returns its legend.
 fn draw_tree(canvas: &mut Canvas, area: Rect, scene: &Scene, tree: &Tree) -> Legend {
-    arrange_and_draw(canvas, area, scene, tree, least_height(canvas, area))
+    arrange_and_draw(canvas, area, scene, tree, least_height(canvas, area, tree))
 }
 
 /// Returns the height that the tree would still have if a longer caption or result took rows away from `area`. One row
-/// is always subtracted for the answer, even if the map has no answer.
-fn least_height(canvas: &Canvas, area: Rect) -> u16 {
-    area.height.saturating_sub(canvas.rows_for_long_result + 1)
+/// is subtracted for the answer, even if the map has none, except below a lookup, where an answer is rare.
+fn least_height(canvas: &Canvas, area: Rect, tree: &Tree) -> u16 {
+    area.height.saturating_sub(canvas.rows_for_long_result + u16::from(!tree.has_divider))
 }
 
 fn arrange_and_draw(canvas: &mut Canvas, area: Rect, scene: &Scene, tree: &Tree, least_height: u16) -> Legend {

@@ -98,7 +98,7 @@ impl<'a> KeyMap<'a> {
     }
 
     /// Returns the tree, and the sentence above it if it needs one.
-    fn build(&self) -> (Tree, Option<Answer>) {
+    pub(super) fn build(&self) -> (Tree, Option<Answer>) {
         let scene = self.scene;
         let source = Source::widest(scene);
         let mut builder =

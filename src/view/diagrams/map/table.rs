@@ -32,6 +32,10 @@ const MIN_HEIGHT_FOR_MARGIN: u16 = 9;
 
 /// Draws the map of this node's routing table, and returns its legend. A click on a peer selects it in `pane`.
 pub(crate) fn draw_own_table(canvas: &mut Canvas, area: Rect, scene: &Scene, pane: Pane) -> Legend {
+    draw_tree(canvas, area, scene, &own_table_tree(scene, pane))
+}
+
+pub(super) fn own_table_tree(scene: &Scene, pane: Pane) -> Tree {
     let Scene { state, demo, ui, .. } = *scene;
     let source = if demo.exists() { Source::Demo } else { Source::KnownPeers };
     let mut tree = own_tree(scene, source, pane);
@@ -41,7 +45,7 @@ pub(crate) fn draw_own_table(canvas: &mut Canvas, area: Rect, scene: &Scene, pan
             level.on_branch_click = Some(ClickTarget::Row(pane, Row::Bucket(cpl), None));
         }
     }
-    draw_tree(canvas, area, scene, &tree)
+    tree
 }
 
 /// Draws the map of a node that has no peers yet, with its first few buckets, all empty. Returns the legend.

@@ -3,7 +3,10 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::mark::Mark;
-use crate::{ui::ClickTarget, view::widgets::names::Label};
+use crate::{
+    ui::ClickTarget,
+    view::widgets::{names::Label, text},
+};
 use kadscope_engine::dht::{Distance, IdSpace, KEY_BITS, Position};
 
 #[derive(Clone, Debug)]
@@ -35,6 +38,8 @@ pub(super) struct Tree {
     pub(super) own_copy: Option<Mark>,
     /// Whether the map is below a lookup diagram. That diagram shows the key's name and hash, so the map omits them.
     pub(super) is_below_lookup: bool,
+    /// Whether the heading is on a divider above the map.
+    pub(super) has_divider: bool,
     /// Whether the map has no rows for a heading or a bracket.
     pub(super) is_compact: bool,
     /// Whether to omit the sentence below the tree that describes the route.
@@ -117,6 +122,7 @@ impl Tree {
             route: None,
             own_copy: None,
             is_below_lookup: false,
+            has_divider: false,
             is_compact: false,
             hides_route: false,
             requests: None,
@@ -130,6 +136,17 @@ impl Tree {
 
     pub(super) fn short_ids(&self) -> Option<IdSpace> {
         IdSpace::new(self.id_bits)
+    }
+
+    /// Returns the left and right parts of the heading, worded to fit into `width` columns together.
+    pub(super) fn heading(&self, width: usize) -> (String, &'static str) {
+        let scope = &self.scope;
+        let sorted = format!("{scope}, by hash");
+        let rule = "matching bit goes right: closer →";
+        let wordings = [(&sorted, rule), (scope, rule), (&sorted, "closer →"), (scope, "closer →")];
+        let fits = |(left, right): &(&String, &str)| text::width(left) + text::width(right) + 3 <= width;
+        let (left, right) = wordings.into_iter().find(fits).unwrap_or((scope, ""));
+        (text::truncate(left, width).into_owned(), right)
     }
 
     pub(super) fn is_around_key(&self) -> bool {

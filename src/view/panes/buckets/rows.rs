@@ -7,7 +7,7 @@ use ratatui::text::{Line, Span};
 use super::key_bucket;
 use crate::view::{
     Scene,
-    widgets::{bits, canvas::to_u16, names::Label, peer_status::StatusLabel, text},
+    widgets::{bits, canvas::to_u16, line, names::Label, peer_status::StatusLabel, text},
 };
 use kadscope_engine::{
     dht::{Bucket, Change, IdSpace, PeerId, Position, kad_index},
@@ -91,6 +91,7 @@ pub(crate) fn remote_lines(scene: &Scene, owner: &Position, buckets: &Buckets, w
 }
 
 /// The widths of the table's columns.
+#[derive(Clone)]
 pub(super) struct TableLayout<'a> {
     table: Table<'a>,
     number: usize,
@@ -99,11 +100,18 @@ pub(super) struct TableLayout<'a> {
     slots: usize,
     count: usize,
     has_extra_columns: bool,
+    /// The buckets whose rows show names.
+    named: Vec<&'a Bucket>,
+    /// The width of the names in each slot if they are aligned across the buckets, or else empty.
+    name_columns: Vec<usize>,
 }
 
 impl<'a> TableLayout<'a> {
     pub(super) fn new(scene: &Scene, table: Table<'a>, width: u16) -> Self {
-        Self::with_prefixes(scene, table, width).unwrap_or_else(|| Self::without_prefixes(scene, table, width))
+        let layout =
+            Self::with_prefixes(scene, table, width).unwrap_or_else(|| Self::without_prefixes(scene, table, width));
+        let named = named_buckets(scene, table, layout.slots);
+        Self { name_columns: name_columns(scene, &named, layout.slots), named, ..layout }
     }
 
     /// Returns `None` if the prefixes would leave too little room for the peers.
@@ -118,7 +126,7 @@ impl<'a> TableLayout<'a> {
 
         let slots = peers_width(scene, table, room - prefix);
         let padding = (room - prefix - slots).min(2);
-        let plain = Self { table, number, prefix: prefix + padding, slots, count, has_extra_columns: false };
+        let plain = Self { number, prefix: prefix + padding, slots, count, ..Self::empty(table) };
         Some(plain.with_extra_columns(scene, prefix, room).unwrap_or(plain))
     }
 
@@ -127,14 +135,23 @@ impl<'a> TableLayout<'a> {
         let slots = slots_width(self.table.capacity(scene.state.session.k));
         let is_wanted = self.table.is_own && scene.ui.is_zoomed() && !scene.hides.technical_data;
         let fits = prefix + slots + EXTRA_COLUMNS_WIDTH <= room;
-        (is_wanted && fits).then_some(Self { prefix, slots, has_extra_columns: true, ..*self })
+        (is_wanted && fits).then_some(Self { prefix, slots, has_extra_columns: true, ..self.clone() })
     }
 
     fn without_prefixes(scene: &Scene, table: Table<'a>, width: u16) -> Self {
         let number = table.number_width(scene).max("bucket".len());
         let count = table.count_width(scene);
         let room = usize::from(width).saturating_sub(number + count + GAPS_WIDTH);
-        Self { table, number, prefix: 0, slots: peers_width(scene, table, room), count, has_extra_columns: false }
+        Self { number, slots: peers_width(scene, table, room), count, ..Self::empty(table) }
+    }
+
+    fn empty(table: Table<'a>) -> Self {
+        let (named, name_columns) = (Vec::new(), Vec::new());
+        Self { table, number: 0, prefix: 0, slots: 0, count: 0, has_extra_columns: false, named, name_columns }
+    }
+
+    fn named_bucket(&self, cpl: u16) -> Option<&'a Bucket> {
+        self.named.iter().copied().find(|bucket| bucket.cpl == cpl)
     }
 
     /// Returns the width of everything between the selection pointer and the slots: the bucket's label and prefix.
@@ -143,9 +160,7 @@ impl<'a> TableLayout<'a> {
     }
 
     pub(super) fn shows_free_slots(&self, scene: &Scene, cpl: u16) -> bool {
-        let has_names =
-            self.table.buckets.get(cpl).is_some_and(|bucket| shows_names(scene, self.table, bucket, self.slots));
-        self.slots >= scene.state.session.k && !has_names
+        self.slots >= scene.state.session.k && self.named_bucket(cpl).is_none()
     }
 
     pub(super) fn titles(&self) -> String {
@@ -162,7 +177,12 @@ impl<'a> TableLayout<'a> {
 /// Returns the width needed to list a bucket's peers, as in `● n1 ● n25`, with names shortened to `name_width`.
 fn names_width(scene: &Scene, bucket: &Bucket, name_width: usize) -> usize {
     let names = bucket.entries.iter().map(|entry| Label::short(scene, &entry.peer).fit(name_width));
-    names.map(|name| text::width(&name) + text::width("●  ")).sum::<usize>().saturating_sub(1)
+    row_width(names.map(|name| text::width(&name)))
+}
+
+/// Returns the width of a row of names, each with its glyph.
+fn row_width(name_widths: impl IntoIterator<Item = usize>) -> usize {
+    name_widths.into_iter().map(|width| width + text::width("●  ")).sum::<usize>().saturating_sub(1)
 }
 
 /// Returns the width to which the names of a bucket's peers are cut, so that they fit into `width` columns.
@@ -171,19 +191,36 @@ fn name_width(scene: &Scene, bucket: &Bucket, width: usize) -> usize {
     (0..=widest).rfind(|&name_width| names_width(scene, bucket, name_width) <= width).unwrap_or(0)
 }
 
-fn shows_names(scene: &Scene, table: Table, bucket: &Bucket, width: usize) -> bool {
-    let fits =
-        |bucket: &Bucket| bucket.entries.len() * text::width("● n1") <= width && names_width(scene, bucket, 0) <= width;
+/// Returns the buckets whose rows show names in a column of this width.
+fn named_buckets<'a>(scene: &Scene, table: Table<'a>, width: usize) -> Vec<&'a Bucket> {
+    let fits = |bucket: &&Bucket| {
+        bucket.entries.len() * text::width("● n1") <= width && names_width(scene, bucket, 0) <= width
+    };
+    let named: Vec<&Bucket> = table.buckets.iter().filter(fits).collect();
     // With a small k, either all buckets show names or none does. Otherwise, a full bucket drawn as bare glyphs would
     // look emptier than a bucket with a few named peers.
-    if scene.state.session.k <= MAX_SPACED_SLOTS { table.buckets.iter().all(fits) } else { fits(bucket) }
+    let is_mixed = scene.state.session.k <= MAX_SPACED_SLOTS && named.len() < table.buckets.iter().count();
+    if is_mixed { Vec::new() } else { named }
 }
 
 /// Returns the width of the column of peers, which grows up to `room` if that lets a bucket show names.
 fn peers_width(scene: &Scene, table: Table, room: usize) -> usize {
-    let named = table.buckets.iter().filter(|bucket| shows_names(scene, table, bucket, room));
-    let widths = named.map(|bucket| names_width(scene, bucket, name_width(scene, bucket, room)));
-    widths.fold(slots_width(table.capacity(scene.state.session.k)).min(room), usize::max)
+    let named = named_buckets(scene, table, room);
+    let widths = named.iter().map(|bucket| names_width(scene, bucket, name_width(scene, bucket, room)));
+    let least = slots_width(table.capacity(scene.state.session.k)).min(room);
+    widths.fold(least.max(row_width(name_columns(scene, &named, room))), usize::max)
+}
+
+/// Returns the width of the widest name in each slot, or nothing if such columns do not fit into `width`.
+fn name_columns(scene: &Scene, buckets: &[&Bucket], width: usize) -> Vec<usize> {
+    let mut columns: Vec<usize> = Vec::new();
+    for bucket in buckets {
+        columns.resize(columns.len().max(bucket.entries.len()), 0);
+        for (column, entry) in columns.iter_mut().zip(&bucket.entries) {
+            *column = Label::short(scene, &entry.peer).width().max(*column);
+        }
+    }
+    if row_width(columns.iter().copied()) <= width { columns } else { Vec::new() }
 }
 
 /// Returns the columns that `k` slots take at full size.
@@ -225,7 +262,7 @@ pub(super) fn bucket_line(scene: &Scene, layout: &TableLayout, cpl: u16) -> Line
         line.push_span(Span::styled("?", theme.quiet));
         return line;
     }
-    line.spans.extend(slots(scene, layout.table, bucket, cpl, layout.slots));
+    line.spans.extend(slots(scene, layout, bucket, cpl));
     let entries = bucket.map_or(0, |bucket| bucket.entries.len());
     line.push_span(Span::styled(format!("{:>1$}", format!("{entries}/{k}"), layout.count), theme.quiet));
     line.push_span(Span::styled(if bucket.is_some_and(|bucket| bucket.pending) { "+" } else { " " }, theme.active));
@@ -258,7 +295,8 @@ pub(super) fn own_line(scene: &Scene, layout: &TableLayout, width: u16) -> Line<
 }
 
 /// Returns the slots of a bucket, with those that have just changed highlighted.
-fn slots(scene: &Scene, table: Table, bucket: Option<&Bucket>, cpl: u16, width: usize) -> Vec<Span<'static>> {
+fn slots(scene: &Scene, layout: &TableLayout, bucket: Option<&Bucket>, cpl: u16) -> Vec<Span<'static>> {
+    let TableLayout { table, slots: width, .. } = *layout;
     let Scene { state, theme, now, .. } = *scene;
     let mut inserted: Vec<PeerId> = Vec::new();
     let mut removed = 0;
@@ -287,16 +325,8 @@ fn slots(scene: &Scene, table: Table, bucket: Option<&Bucket>, cpl: u16, width: 
             Span::styled(label.glyph, if inserted.contains(&entry.peer) { highlight } else { label.style })
         })
         .collect();
-    if let Some(bucket) = bucket.filter(|bucket| shows_names(scene, table, bucket, width)) {
-        let mut spans = Vec::new();
-        let name_width = name_width(scene, bucket, width);
-        for (glyph, entry) in glyphs.into_iter().zip(&bucket.entries) {
-            let name = Label::short(scene, &entry.peer).fit(name_width);
-            spans.extend([glyph, Span::raw(format!(" {name}")), Span::raw(" ")]);
-        }
-        spans.pop();
-        spans.push(Span::raw(" ".repeat(width - names_width(scene, bucket, name_width))));
-        return spans;
+    if let Some(bucket) = layout.named_bucket(cpl) {
+        return named_slots(scene, layout, bucket, glyphs);
     }
 
     if !table.is_own && glyphs.len() > state.session.k {
@@ -305,6 +335,19 @@ fn slots(scene: &Scene, table: Table, bucket: Option<&Bucket>, cpl: u16, width: 
     let free = state.session.k.saturating_sub(glyphs.len());
     glyphs.extend(vec![Span::styled("·", highlight); free.min(removed)]);
     fit_slots(scene, &glyphs, state.session.k, width)
+}
+
+/// Puts the name of each peer behind its glyph.
+fn named_slots(scene: &Scene, layout: &TableLayout, bucket: &Bucket, glyphs: Vec<Span<'static>>) -> Vec<Span<'static>> {
+    let name_width = name_width(scene, bucket, layout.slots);
+    let mut line = Line::default();
+    for (slot, (glyph, entry)) in glyphs.into_iter().zip(&bucket.entries).enumerate() {
+        let name = Label::short(scene, &entry.peer).fit(name_width);
+        let padding = layout.name_columns.get(slot).map_or(0, |column| column - text::width(&name));
+        line.spans.extend([glyph, Span::raw(format!(" {name}")), Span::raw(" ".repeat(padding + 1))]);
+    }
+    line.spans.pop();
+    line::pad(line, layout.slots).spans
 }
 
 /// Lays out a bucket's `capacity` slots in exactly `width` columns: first `glyphs`, then a `·` for each free slot.

@@ -148,24 +148,25 @@ fn write_asset(name: &str, content: &str) {
     fs::write(path, content).unwrap_or_else(|error| panic!("failed to write {name}: {error}"));
 }
 
-/// One node stores a value, and another one fetches it.
+/// The README's three commands, in the shortest window that has the tree.
 #[test]
 #[ignore = "writes to assets/"]
 fn readme_animation() {
-    let mut demo = Explorer::start_demo("200 --k 4 --latency 120ms", 130, 53);
+    let mut demo = Explorer::start_demo("200 --k 4 --latency 120ms", 120, 44);
     let mut animation = Animation::default();
     animation.push(demo.settled_screenshot(), Duration::from_millis(900));
 
-    demo.film_typing(&mut animation, "put greeting hello");
-    demo.film_lookup(&mut animation, "✓ put greeting:");
+    demo.film_typing(&mut animation, "put color blue");
+    demo.film_lookup(&mut animation, "✓ put color:");
     animation.push(demo.settled_screenshot(), Duration::from_millis(1700));
 
-    demo.film_typing(&mut animation, "be n62");
-    demo.press("\r", "n62>");
+    demo.film_typing(&mut animation, "be far:1");
+    demo.press("\r", "switched to");
     animation.push(demo.settled_screenshot(), Duration::from_millis(600));
 
-    demo.film_typing(&mut animation, "get greeting");
-    demo.film_lookup(&mut animation, "hello (found");
+    demo.film_typing(&mut animation, "get color");
+    demo.film_lookup(&mut animation, "blue (found");
+    demo.session.wait_for("all 200 nodes, by hash");
     animation.push(demo.settled_screenshot(), Duration::from_secs(3));
     demo.quit();
 

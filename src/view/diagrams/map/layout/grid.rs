@@ -109,7 +109,7 @@ impl RowBudget {
         let has_hops = tree.requests.is_some() && spare >= MIN_HOP_ROWS && starts_far_from_key(tree, columns);
         let hop_rows = if has_hops { (height / ROWS_PER_HOP).min(spare - 1).max(MIN_HOP_ROWS) } else { 0 };
         spare -= hop_rows;
-        let has_heading = spare > 0 && !tree.is_compact;
+        let has_heading = spare > 0 && !tree.is_compact && !tree.has_divider;
         spare -= usize::from(has_heading);
         let has_route = spare > 0 && tree.route.is_some() && !tree.hides_route;
         spare -= usize::from(has_route);

@@ -100,13 +100,8 @@ pub(super) fn draw(drawing: &mut Drawing, grid: &Grid, bracket: Option<PlannedBr
 
 fn draw_heading(drawing: &mut Drawing, grid: &Grid) {
     let Grid { tree, theme, width, .. } = *grid;
-    let scope = &tree.scope;
-    let sorted = format!("{scope}, by hash");
-    let rule = "matching bit goes right: closer →";
-    let wordings = [(&sorted, rule), (scope, rule), (&sorted, "closer →"), (scope, "closer →")];
-    let fits = |(left, right): &(&String, &str)| text::width(left) + text::width(right) + 3 <= width;
-    let (left, right) = wordings.into_iter().find(fits).unwrap_or((scope, ""));
-    drawing.put(0, 0, Span::styled(text::truncate(left, width).into_owned(), theme.quiet));
+    let (left, right) = tree.heading(width);
+    drawing.put(0, 0, Span::styled(left, theme.quiet));
     drawing.put(width - text::width(right), 0, Span::styled(right, theme.quiet));
 }
 
