@@ -333,10 +333,7 @@ fn active_scopes(ui: &Ui) -> &'static [Scope] {
 
 fn mouse_action(mouse: MouseEvent, ui: &Ui, target: ClickTarget) -> Option<Action> {
     match (mouse.kind, target) {
-        (MouseEventKind::Down(MouseButton::Left), ClickTarget::FooterHint(key)) => {
-            let binding = active_bindings(ui).find(|binding| binding.hint.is_some_and(|hint| hint.key == key))?;
-            binding.chords.first().map(|(_, _, action)| action.clone())
-        }
+        (MouseEventKind::Down(MouseButton::Left), ClickTarget::KeyHint(key)) => hint_action(key, ui),
         (MouseEventKind::Down(MouseButton::Left), _) => Some(Action::Click(target)),
         (MouseEventKind::ScrollDown, _) => Some(Action::Scroll(target, ROWS_PER_WHEEL_NOTCH)),
         (MouseEventKind::ScrollUp, _) => Some(Action::Scroll(target, -ROWS_PER_WHEEL_NOTCH)),
@@ -361,6 +358,21 @@ fn bound_action(key: &KeyEvent, ui: &Ui) -> Option<Action> {
         .flat_map(|binding| binding.chords)
         .find(|(code, modifiers, _)| (*code, *modifiers) == pressed)
         .map(|(_, _, action)| action.clone())
+}
+
+/// Returns the action of the key that a hint names.
+fn hint_action(key: &str, ui: &Ui) -> Option<Action> {
+    let code = match key {
+        "Enter" => KeyCode::Enter,
+        "Esc" => KeyCode::Esc,
+        "PageUp" => KeyCode::PageUp,
+        "PageDown" => KeyCode::PageDown,
+        _ => {
+            let binding = active_bindings(ui).find(|binding| binding.hint.is_some_and(|hint| hint.key == key))?;
+            return binding.chords.first().map(|(_, _, action)| action.clone());
+        }
+    };
+    key_action(&code.into(), ui)
 }
 
 fn active_bindings(ui: &Ui) -> impl Iterator<Item = &'static Binding> {

@@ -200,8 +200,8 @@ pub enum ClickTarget {
     CutNotice,
     /// An entry in the function key bar, or a title or preview that acts like its function key.
     View(View),
-    /// A hint in the footer, identified by its key.
-    FooterHint(&'static str),
+    /// A hint in the footer or on a script's card, identified by its key.
+    KeyHint(&'static str),
     /// A point on the timeline of a recording.
     SeekBar(Timestamp),
     /// A pane, outside of any row.

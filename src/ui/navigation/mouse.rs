@@ -24,7 +24,7 @@ impl Ui {
         match target {
             ClickTarget::Candidate(index) => self.prompt.select_candidate(index),
             // `keymap` has already translated a click on a hint into the key's action.
-            ClickTarget::Menu | ClickTarget::FooterHint(_) | ClickTarget::Detail | ClickTarget::Overlay => {}
+            ClickTarget::Menu | ClickTarget::KeyHint(_) | ClickTarget::Detail | ClickTarget::Overlay => {}
             ClickTarget::SeekBar(time) => {
                 let offset = time.since(Timestamp::default());
                 return Some(Effect::Play(PlayerCommand::SeekTime(offset)));
@@ -107,7 +107,7 @@ impl Ui {
             | ClickTarget::Candidate(_)
             | ClickTarget::Menu
             | ClickTarget::View(_)
-            | ClickTarget::FooterHint(_)
+            | ClickTarget::KeyHint(_)
             | ClickTarget::SeekBar(_) => return,
         }
         self.move_selection(Movement::By(rows), state, demo);

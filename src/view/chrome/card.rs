@@ -9,7 +9,7 @@ use ratatui::{
 use crate::{
     keymap::Hint,
     script::variables,
-    ui::{Cue, Focus, Progress, Script},
+    ui::{ClickTarget, Cue, Focus, Progress, Script},
     view::{
         Scene, Theme,
         diagrams::lookup,
@@ -17,7 +17,7 @@ use crate::{
             canvas::{Canvas, padded, to_u16},
             frame::{self, Emphasis},
             layout::WindowClass,
-            line::{self, Part, part},
+            line::{self, part},
             markup, text,
         },
     },
@@ -234,13 +234,24 @@ pub(crate) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene, extra_hints: 
     }
     card.draw_text(canvas, inside);
 
+    draw_key_hints(canvas, area, scene, extra_hints);
+}
+
+/// Draws the hints at the right end of the card's bottom border, and makes them clickable.
+fn draw_key_hints(canvas: &mut Canvas, area: Rect, scene: &Scene, extra_hints: &[Hint]) {
+    let width = |hints: &[KeyHint]| to_u16(hints.iter().map(|hint| hint.line.width()).sum());
     let fitting = (0..extra_hints.len())
         .map(|dropped| key_hints(scene, &extra_hints[dropped..]))
-        .find(|hints| hints.width() + 4 <= area.width.into());
+        .find(|hints| width(hints) + 2 <= area.width);
     let hints = fitting.unwrap_or_else(|| key_hints(scene, &[]));
-    if !hints.spans.is_empty() {
-        let x = area.right().saturating_sub(to_u16(hints.width()) + 3);
-        frame::print_on_border(canvas, area, x, area.bottom() - 1, hints.spans);
+
+    let mut x = area.right().saturating_sub(width(&hints) + 1);
+    for hint in hints {
+        let entry = canvas.print(padded(area), x, area.bottom() - 1, &hint.line.spans);
+        if let Some(key) = hint.key {
+            canvas.add_click_target(entry, ClickTarget::KeyHint(key));
+        }
+        x += to_u16(hint.line.width());
     }
 }
 
@@ -311,21 +322,28 @@ fn script_keys(scene: &Scene) -> Vec<(&'static str, &'static str)> {
     [forward, can_go_back.then_some(("PageUp", "previous")), exit].into_iter().flatten().collect()
 }
 
-fn key_hints(scene: &Scene, extra_hints: &[Hint]) -> Part {
-    let mut spans = Vec::new();
+/// A text on the card's bottom border, with a blank on each side.
+struct KeyHint {
+    /// The key that a click presses.
+    key: Option<&'static str>,
+    line: Line<'static>,
+}
+
+fn key_hints(scene: &Scene, extra_hints: &[Hint]) -> Vec<KeyHint> {
+    let theme = scene.theme;
+    let mut hints = Vec::new();
     let steps_back = scene.ui.review_position().steps_back;
     if steps_back > 0 {
-        spans.push(Span::styled(format!("{} back", pluralize(steps_back, "step")), scene.theme.active));
+        let position = Span::styled(format!(" {} back ", pluralize(steps_back, "step")), theme.active);
+        hints.push(KeyHint { key: None, line: position.into() });
     }
     let extra_keys = extra_hints.iter().map(|hint| (hint.key, hint.label.into()));
     for (key, action) in script_keys(scene).into_iter().chain(extra_keys) {
-        if !spans.is_empty() {
-            spans.push(Span::raw("  "));
-        }
-        spans.push(Span::styled(key, scene.theme.strong_accent));
-        spans.push(Span::styled(format!(" {action}"), scene.theme.quiet));
+        let name = Span::styled(key, theme.strong_accent);
+        let spans = vec![Span::raw(" "), name, Span::styled(format!(" {action}"), theme.quiet), Span::raw(" ")];
+        hints.push(KeyHint { key: Some(key), line: spans.into() });
     }
-    Part { expendability: 0, spans }
+    hints
 }
 
 /// Returns alternative hints for the suggested command `line`, longest first: the command with each of `notes` in

@@ -46,7 +46,7 @@ pub(crate) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene) {
             break;
         }
         let entry = canvas.print(area, x, area.y, &spans);
-        canvas.add_click_target(entry, ClickTarget::FooterHint(hint.key));
+        canvas.add_click_target(entry, ClickTarget::KeyHint(hint.key));
         x = entry.right().saturating_add(2);
     }
 }

@@ -2,7 +2,7 @@
 
 use std::{collections::HashSet, mem::discriminant, rc::Rc};
 
-use crossterm::event::{Event as TerminalEvent, KeyModifiers, MouseButton, MouseEvent, MouseEventKind};
+use crossterm::event::{Event as TerminalEvent, KeyCode, KeyModifiers, MouseButton, MouseEvent, MouseEventKind};
 use kadscope::{
     keymap,
     ui::{
@@ -171,6 +171,22 @@ fn function_keys_and_footer_can_be_clicked() {
         assert!(!positions.is_empty(), "{label:?} is missing from\n{}", window.screen());
         window.send(CLICK, positions[positions.len() - 1]);
         assert_shows(&window.world.draw(100, 30, &Theme::plain()).text(), title);
+    }
+}
+
+#[test]
+fn hints_on_the_card_can_be_clicked() {
+    for (label, key) in [("Enter next", KeyCode::Enter), ("F1 help", KeyCode::F(1)), ("Esc leave", KeyCode::Esc)] {
+        let world = scripts::tour().after(Action::AdvanceScript);
+        let mut window = Window::new(world.clone(), (80, 24));
+        let before = window.screen();
+        let position = *world.draw(80, 24, &Theme::color()).find_all(label).first().expect("the card has the hint");
+        window.send(CLICK, position);
+
+        let mut pressed = world;
+        pressed.press(key);
+        assert_eq!(window.screen(), pressed.screen(80, 24));
+        assert_ne!(window.screen(), before, "{label}");
     }
 }
 
