@@ -16,7 +16,7 @@ pub(super) struct Explanation {
     pub(super) title: &'static str,
     pub(super) answer: Answer,
     /// Further paragraphs, most important first.
-    pub(super) notes: &'static [&'static str],
+    pub(super) notes: Vec<&'static str>,
     /// Keys that the footer does not explain, each with what it does.
     pub(super) keys: &'static [(&'static str, &'static str)],
 }
@@ -68,12 +68,12 @@ fn lookup(query: &Query) -> Explanation {
             "Rows are sorted by the XOR distance between their hash and the key's. Bold bits match the key.",
         ),
         notes: if has_hops {
-            &[
+            vec![
                 "Hop 1 comes from your routing table, and each hop refers you to the next.",
                 "Requests are never forwarded: your node sends each one.",
             ]
         } else {
-            &[]
+            Vec::new()
         },
         keys: &[(";", "diagram or timeline"), ("Alt-P", "pause; Space steps")],
     }
@@ -86,7 +86,7 @@ fn timeline() -> Explanation {
             "Each row is a peer, as in the diagram.",
             "Time runs from left to right, without the pauses between steps.",
         ),
-        notes: &["A lookup waits only for the closest peers, so some responses are not needed."],
+        notes: vec!["A lookup waits only for the closest peers, so some responses are not needed."],
         keys: &[(";", "diagram or timeline")],
     }
 }
@@ -95,30 +95,35 @@ fn query_table() -> Explanation {
     Explanation {
         title: "Reading the queries",
         answer: Answer::new("Running queries come first.", "The counts are those of each query's lookup."),
-        notes: &["Kademlia starts automatic queries by itself, to refresh the routing table and to republish records."],
+        notes: vec![
+            "Kademlia starts automatic queries by itself, to refresh the routing table and to republish records.",
+        ],
         keys: &[(";", "back to the diagram")],
     }
 }
 
-fn tree_notes(scene: &Scene) -> &'static [&'static str] {
-    const PILES: &str = "Where names do not fit, nodes form a pile, with their number on top.";
-    const SCOPE: &str = "The tree has only the peers that your node knows, and `crawl` finds more.";
-    match (scene.small_network_size(), scene.demo.exists()) {
-        (None, false) => &[PILES, SCOPE],
-        (None, true) => &[PILES],
-        (Some(_), false) => &[SCOPE],
-        (Some(_), true) => &[],
+fn tree_notes(scene: &Scene) -> Vec<&'static str> {
+    let mut notes = vec!["On a branch, 0·1·0 is three bits without a fork, and … stands for bits that do not fit."];
+    if scene.small_network_size().is_none() {
+        notes.push("Where names do not fit, nodes form a pile, with their number on top.");
     }
+    if !scene.demo.exists() {
+        notes.push("The tree has only the peers that your node knows, and `crawl` finds more.");
+    }
+    notes
 }
 
 fn bucket_map(scene: &Scene) -> Explanation {
     Explanation {
         title: "Reading the tree of your buckets",
         answer: Answer::new(
-            "The trunk spells your hash, and each branch off it is one bucket.",
-            "At each fork, the nodes whose next bit matches yours go right, so right is closer to you.",
+            "The trunk spells your hash. A bucket lists the nodes that you know in one branch off it.",
+            "Nodes whose next bit matches yours go right.",
         ),
-        notes: tree_notes(scene),
+        notes: ["k: the nodes in a bucket, and the copies of a value.", "α: how many nodes a lookup asks at once."]
+            .into_iter()
+            .chain(tree_notes(scene))
+            .collect(),
         keys: &[],
     }
 }
@@ -130,7 +135,7 @@ fn peers() -> Explanation {
             "These are the peers that your node has heard of.",
             "Only those with a bucket number are in its routing table, from which every lookup starts.",
         ),
-        notes: &[
+        notes: vec![
             "Idle connections close, so most peers are not connected.",
             "A peer's bucket is the number of leading bits that its hash shares with yours.",
         ],
@@ -145,7 +150,7 @@ fn routing_table() -> Explanation {
             "Each row is a bucket with k slots.",
             "The peers in bucket #3 share exactly 3 leading bits with your hash, so each bucket covers half as much of the keyspace as the one above.",
         ),
-        notes: &[
+        notes: vec![
             "A full bucket keeps old peers that still respond. A newcomer is pending while the least recently connected peer is dialed.",
         ],
         keys: &[("Enter", "list a bucket's peers"), ("F3", "zoom to the tree")],
@@ -168,7 +173,7 @@ fn countdown() -> Explanation {
     Explanation {
         title: "Reading the copies",
         answer: Answer::new("Each row is a node that has the value, or ought to.", "Rank 1 is the closest to the key."),
-        notes: &[],
+        notes: Vec::new(),
         keys: &[],
     }
 }
@@ -180,7 +185,7 @@ fn hops() -> Explanation {
             "Each row has the closest peer after one more hop.",
             "The candidates are all nodes that share at least as many leading bits with the key.",
         ),
-        notes: &[],
+        notes: Vec::new(),
         keys: &[],
     }
 }
@@ -192,7 +197,7 @@ fn crawl() -> Explanation {
             "A crawl reads the routing table of every peer that it can reach.",
             "Peers that appear in a table but cannot be connected to are counted as unreachable.",
         ),
-        notes: &[
+        notes: vec![
             "Type `crawl` to start one, and `census` for its statistics. Agents and protocols are as each peer reports them.",
         ],
         keys: &[],
@@ -206,7 +211,7 @@ fn records() -> Explanation {
             "This is your node's own store.",
             "It holds what you published, and what peers sent because your node is among the closest to the key.",
         ),
-        notes: &["Copies on other peers are known only as of the last query about the key."],
+        notes: vec!["Copies on other peers are known only as of the last query about the key."],
         keys: &[],
     }
 }
@@ -218,7 +223,7 @@ fn requests() -> Explanation {
             "The graph has incoming requests above its line, and outgoing ones below.",
             "Failures are drawn over the outgoing ones.",
         ),
-        notes: &[
+        notes: vec![
             "Response times leave out connecting. A request is attempted when its dial starts, and sent only once there is a connection. ADD_PROVIDER has no response. Direct requests, such as ask and crawl, do not count as sent.",
         ],
         keys: &[(";", "all, incoming or outgoing requests, or the totals")],
@@ -232,7 +237,7 @@ fn remote_table() -> Explanation {
             "This table is pieced together from the peer's responses.",
             "Unless it is marked as complete, some entries may be missing.",
         ),
-        notes: &["The entries in bucket #3 share exactly 3 leading bits with the table's owner."],
+        notes: vec!["The entries in bucket #3 share exactly 3 leading bits with the table's owner."],
         keys: &[],
     }
 }
@@ -241,7 +246,7 @@ fn copies() -> Explanation {
     Explanation {
         title: "Reading the copies",
         answer: Answer::new("Each of the peers closest to the key was asked for the record.", "Rank 1 is the closest."),
-        notes: &[],
+        notes: Vec::new(),
         keys: &[],
     }
 }

@@ -123,7 +123,8 @@ impl<'a> KeyMap<'a> {
             add_bracket(&mut tree, copies.bracket(&closer_faults), scene.state.session.k);
         }
         if self.shows_hops() {
-            tree.requests = Some(requests.into_iter().rev().map(|(_, request)| request).collect());
+            tree.requests =
+                Some(requests.iter().rev().map(|(peer, request)| self.on_hop_line(peer, *request)).collect());
             return (tree, None);
         }
         tree.route = self.route_distances(&route);
@@ -132,6 +133,12 @@ impl<'a> KeyMap<'a> {
             Role::Standalone => (tree, answer.map(|answer| lead_with_crawl(scene, answer, self.query))),
             _ => (tree, answer),
         }
+    }
+
+    /// The lines of the hops tell how the lookup went, so a response stays there when the value is stored.
+    fn on_hop_line(&self, peer: &PeerId, request: Request) -> Request {
+        let has_responded = self.query.and_then(Query::lookup).is_some_and(|lookup| lookup.has_response_from(peer));
+        Request { mark: if has_responded { Mark::Responded } else { request.mark }, ..request }
     }
 
     fn shows_hops(&self) -> bool {

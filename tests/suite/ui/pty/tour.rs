@@ -138,6 +138,38 @@ fn lines_below_the_tree_mark_every_asked_node_until_the_switch() {
 }
 
 #[test]
+fn lines_keep_their_responses_while_the_leaves_point_to_the_next_step() {
+    let mut session = start_tour("200", "43");
+    let deadline = Deadline::after(SESSION_TIMEOUT);
+    loop {
+        deadline.check(|| session.contents());
+        let state = wait_for_invitation(&session);
+        if state.caption().contains("have all responded") {
+            break;
+        }
+        advance(&mut session, &state);
+    }
+
+    let screen = session.contents();
+    let hop_lines = screen.lines().filter_map(|line| line.split_once("├ ").or(line.split_once("╰ 3 ")));
+    let marks: String = hop_lines.flat_map(|(_, line)| line.matches(['●', '▸'])).collect();
+    assert_eq!(marks, "●".repeat(9), "{screen}");
+    assert!(screen.lines().any(|line| line.matches('▸').count() == 4), "{screen}");
+    session.quit();
+}
+
+#[test]
+fn conclusion_says_why_put_stores_several_copies() {
+    play_tour(start_tour("200", "43"), |session, number| {
+        if CAPTIONS[number - 1] == "The value survived" {
+            session.wait_for_wrapped(
+                "two holders are gone (×), but the other two still had it (■). That is why put stores 4",
+            );
+        }
+    });
+}
+
+#[test]
 fn own_command_pauses_tour_and_enter_continues_it() {
     let log = play_tour(start_tour("60", "7"), |session, number| {
         pause_tour(session, &format!("other{number}"));

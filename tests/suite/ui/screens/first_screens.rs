@@ -102,3 +102,22 @@ fn tree_of_the_key_comes_second_and_draws_the_known_peers_below_you() {
     let in_own_half = world.state.buckets.iter().filter(|bucket| bucket.cpl > 0).flat_map(|bucket| &bucket.entries);
     assert_eq!(below.matches('○').count(), in_own_half.count(), "{}", frame.text());
 }
+
+#[test]
+fn first_explanation_defines_its_words() {
+    let world = panes::demo_network_with_k(200, 4).after(Action::Explain);
+    let overlay = |width, height| world.screen(width, height);
+    for definition in ["A bucket lists", "k: ", "α: "] {
+        assert_shows(&overlay(120, 30), definition);
+    }
+    assert_shows(&overlay(120, 30), "0·1·0");
+    assert_shows(&overlay(80, 24), "k: ");
+}
+
+#[test]
+fn names_in_the_routing_table_stand_in_columns() {
+    let table = panes::demo_network_with_k(200, 4).draw(160, 45, &Theme::color()).pane_text(Pane::Buckets);
+    let columns = |line: &str| line.chars().enumerate().filter(|(_, c)| "●○×".contains(*c)).map(|(x, _)| x).collect();
+    let full_rows: BTreeSet<Vec<usize>> = table.lines().filter(|line| line.contains("4/4")).map(columns).collect();
+    assert_eq!(full_rows.len(), 1, "{table}");
+}
