@@ -397,7 +397,7 @@ impl<S: Screen> App<'_, S> {
         self.settings.theme = Some(colors);
         terminal::force_color();
         self.display.theme = self.display.theme.with_colors(&colors.limited(terminal::color_count()));
-        Ok(format!("theme {name}"))
+        Ok(format!("theme {name}, for this session. To keep it, set it in config.toml (see `kadscope config --help`)"))
     }
 }
 

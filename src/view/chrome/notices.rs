@@ -20,7 +20,7 @@ use crate::{
             areas::Areas,
             canvas::{Canvas, padded, split_top, to_u16},
             frame, line, names,
-            notice::{marked_lines, notice_lines},
+            notice::{NoticeMark, marked_lines, notice_lines},
             text,
         },
     },
@@ -62,7 +62,7 @@ pub(crate) fn lacks_row_for_turnover(scene: &Scene, areas: &Areas) -> bool {
 fn has_spare_row(scene: &Scene, area: Rect) -> bool {
     let width = usize::from(area.width);
     let height = usize::from(area.height);
-    let newest = messages(scene).next().map(|(message, tone)| fit_notice(scene, &message, tone, width, height));
+    let newest = messages(scene).next().map(|(message, mark)| fit_notice(scene, &message, mark, width, height));
     feedback(scene, width, height).len() + newest.map_or(0, |notice| notice.lines.len()) < height
 }
 
@@ -80,12 +80,12 @@ fn draw_messages(canvas: &mut Canvas, area: Rect, scene: &Scene) {
         canvas.drawn.scroll_limits[ScrollArea::Notices] = limit;
         skipped = skipped.min(limit);
     }
-    for (message, tone) in messages(scene).skip(skipped) {
+    for (message, mark) in messages(scene).skip(skipped) {
         let room = height - lines.len();
         if room == 0 {
             break;
         }
-        let notice = fit_notice(scene, &message, tone, width, room);
+        let notice = fit_notice(scene, &message, mark, width, room);
         if notice.is_cut {
             canvas.add_click_target(Rect { height: to_u16(room), ..area }, ClickTarget::CutNotice);
         }
@@ -104,10 +104,10 @@ struct FittedNotice {
 ///
 /// If the notice has to be cut, any warning in it moves to the front to stay visible, and a hint at the end says that
 /// F5 shows the full text.
-fn fit_notice(scene: &Scene, message: &Message, tone: Tone, width: usize, max_lines: usize) -> FittedNotice {
+fn fit_notice(scene: &Scene, message: &Message, mark: NoticeMark, width: usize, max_lines: usize) -> FittedNotice {
     let wrap = |message: &Message, line_count: usize| {
         let text = names::render_result(scene, message);
-        notice_lines(scene.theme, text::visible_prefix(&text, width, line_count), tone, width, line_count)
+        notice_lines(scene.theme, text::visible_prefix(&text, width, line_count), mark, width, line_count)
     };
     let whole = wrap(message, max_lines + 1);
     if whole.len() <= max_lines {
@@ -134,8 +134,8 @@ fn shown_notices<'a>(scene: &Scene<'a>) -> impl Iterator<Item = &'a Notice> + 'a
     })
 }
 
-fn messages<'a>(scene: &Scene<'a>) -> impl Iterator<Item = (Message, Tone)> + 'a {
-    summarize_notices(scene.state.lan_address, shown_notices(scene))
+fn messages<'a>(scene: &Scene<'a>) -> impl Iterator<Item = (Message, NoticeMark)> + 'a {
+    summarize_notices(scene.state, shown_notices(scene))
 }
 
 /// Returns how many lines the bottom message needs, up to `max_lines`. That message is the feedback on the user's input
@@ -147,17 +147,17 @@ pub(crate) fn newest_height(scene: &Scene, width: u16, max_lines: u16) -> u16 {
     // During the tour, which hides the narration, reserve no lines for a result: the card already explains it.
     if lines.is_empty()
         && !scene.hides.narration
-        && let Some((message, tone)) = messages(scene).next()
+        && let Some((message, mark)) = messages(scene).next()
     {
-        lines = fit_notice(scene, &message, tone, width, max_lines).lines;
+        lines = fit_notice(scene, &message, mark, width, max_lines).lines;
     }
     to_u16(lines.len())
 }
 
 /// Returns how many lines the newest notice needs if it is a problem, or else 0.
 pub(crate) fn problem_height(scene: &Scene, width: u16, max_lines: u16) -> u16 {
-    let Some((message, tone @ Tone::Problem)) = messages(scene).next() else { return 0 };
-    to_u16(fit_notice(scene, &message, tone, width.into(), max_lines.into()).lines.len())
+    let Some((message, mark @ NoticeMark::Tone(Tone::Problem))) = messages(scene).next() else { return 0 };
+    to_u16(fit_notice(scene, &message, mark, width.into(), max_lines.into()).lines.len())
 }
 
 /// Returns the number of lines for notices below a picture, pane or page that fills the body.

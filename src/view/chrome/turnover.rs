@@ -2,22 +2,22 @@
 
 use std::time::Duration;
 
-use ratatui::text::Line;
+use ratatui::{
+    style::Style,
+    text::{Line, Span},
+};
 
 use crate::{
     ui::ScrollArea,
     view::{
         Scene,
-        widgets::{names, notice::notice_lines},
+        widgets::{names, notice::marked_lines},
     },
 };
 use kadscope_engine::{
     dht::{PeerId, Timestamp},
     format::Message,
-    state::{
-        notices::Tone,
-        peers::turnover::{Turnover, TurnoverKind},
-    },
+    state::peers::turnover::{Turnover, TurnoverKind},
 };
 
 const SHOWN_FOR: Duration = Duration::from_secs(30);
@@ -48,9 +48,12 @@ impl TurnoverLine {
     }
 
     pub(super) fn to_line(&self, scene: &Scene, width: usize) -> Line<'static> {
-        let tone = if self.kind == TurnoverKind::Lost { Tone::Problem } else { Tone::Success };
+        let glyph = match self.kind {
+            TurnoverKind::Lost => Span::styled("✗", scene.theme.bad),
+            _ => Span::styled("←", scene.theme.active),
+        };
         let text = names::render_result(scene, &self.message(scene));
-        notice_lines(scene.theme, &text, tone, width, 1).pop().unwrap_or_default()
+        marked_lines(&glyph, &text, Style::new(), width, 1).pop().unwrap_or_default()
     }
 
     fn message(&self, scene: &Scene) -> Message {

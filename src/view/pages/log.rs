@@ -5,7 +5,12 @@ use crate::{
     ui::{Row, lists::orders::NoticeColumn},
     view::{
         Scene,
-        widgets::{line, names, notice, page_writer::PageWriter, text},
+        widgets::{
+            line, names,
+            notice::{self, NoticeMark},
+            page_writer::PageWriter,
+            text,
+        },
     },
 };
 use kadscope_engine::{
@@ -41,7 +46,7 @@ pub(crate) fn write(page: &mut PageWriter, scene: &Scene) {
         let lines = notice::notice_lines(
             scene.theme,
             &names::render_result(scene, &notice_with_hint(&notice.kind)),
-            notice.kind.tone(),
+            NoticeMark::new(scene.state, &notice.kind),
             text_width,
             usize::MAX,
         );
@@ -98,5 +103,11 @@ pub(crate) fn write_notice(page: &mut PageWriter, scene: &Scene, number: u64) {
     page.blank_line();
 
     let message = names::render_result(scene, &notice_with_hint(&notice.kind));
-    page.lines.extend(notice::notice_lines(scene.theme, &message, notice.kind.tone(), page.width, usize::MAX));
+    page.lines.extend(notice::notice_lines(
+        scene.theme,
+        &message,
+        NoticeMark::new(scene.state, &notice.kind),
+        page.width,
+        usize::MAX,
+    ));
 }

@@ -2,27 +2,49 @@
 
 use super::{line, text};
 use crate::view::theme::Theme;
-use kadscope_engine::state::notices::Tone;
+use kadscope_engine::state::{
+    Query, State,
+    notices::{NoticeKind, Tone},
+};
 use ratatui::{
     style::Style,
     text::{Line, Span},
 };
 
-/// Wraps a notice into at most `max_lines` lines. The first line starts with the glyph for `tone`, and the others are
+/// What the glyph of a notice says.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(crate) enum NoticeMark {
+    Tone(Tone),
+    /// A success for scripts, although no peer had the value.
+    OnlyHere,
+}
+
+impl NoticeMark {
+    pub(crate) fn new(state: &State, notice: &NoticeKind) -> Self {
+        let is_only_here = |query| state.queries.get(query).is_some_and(Query::is_found_only_locally);
+        match (notice, notice.tone()) {
+            (NoticeKind::QueryFinished { query, .. }, Tone::Success) if is_only_here(*query) => Self::OnlyHere,
+            (_, tone) => Self::Tone(tone),
+        }
+    }
+}
+
+/// Wraps a notice into at most `max_lines` lines. The first line starts with the glyph for `mark`, and the others are
 /// indented.
 pub(crate) fn notice_lines(
     theme: &Theme,
     message: &str,
-    tone: Tone,
+    mark: NoticeMark,
     width: usize,
     max_lines: usize,
 ) -> Vec<Line<'static>> {
-    let (glyph_style, style) = match tone {
-        Tone::Input => (theme.quiet, theme.quiet),
-        Tone::Success => (theme.good, Style::new()),
-        Tone::Problem => (theme.bad, Style::new()),
+    let (glyph, style) = match mark {
+        NoticeMark::Tone(tone @ Tone::Input) => (Span::styled(tone.symbol(), theme.quiet), theme.quiet),
+        NoticeMark::Tone(tone @ Tone::Success) => (Span::styled(tone.symbol(), theme.good), Style::new()),
+        NoticeMark::Tone(tone @ Tone::Problem) => (Span::styled(tone.symbol(), theme.bad), Style::new()),
+        NoticeMark::OnlyHere => (Span::styled("!", theme.active), Style::new()),
     };
-    marked_lines(&Span::styled(tone.symbol(), glyph_style), message, style, width, max_lines)
+    marked_lines(&glyph, message, style, width, max_lines)
 }
 
 pub(crate) fn marked_lines(

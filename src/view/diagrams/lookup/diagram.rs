@@ -166,7 +166,7 @@ impl<'a> Diagram<'a> {
             has_values: !query.values.is_empty(),
             has_ranks: titles == Titles::Shown && ui.top_page().is_some() && shown().any(|row| row.rank.is_some()),
             has_chains: state.session.disjoint_paths && hops > 1,
-            has_times: query.requests > 0 && !scene.hides.extras,
+            has_times: lookup.peers.values().any(|peer| peer.requested_at.is_some()) && !scene.hides.extras,
         };
 
         let mut layout = Layout::diagram(needs, size.width.into());

@@ -387,7 +387,7 @@ fn explain(scene: &Scene, query: &Query, lookup: &Lookup) -> String {
             return "No initial peers and no requests were logged.".to_owned();
         }
         if is_left_out_as_provider(scene, query) {
-            return "Peers may leave out the provider that is asking.".to_owned();
+            return explain_own_provider_record(scene).to_owned();
         }
         return cause::explain_refusals(scene, query, lookup).unwrap_or_else(|| explain_end(query, lookup, end));
     }
@@ -429,6 +429,16 @@ fn is_left_out_as_provider(scene: &Scene, query: &Query) -> bool {
         && query.providers.contains(&scene.state.session.peer)
         && query.responses > 0
         && query.lookup_peers().all(|peer| !peer.has_record)
+}
+
+fn explain_own_provider_record(scene: &Scene) -> &'static str {
+    if !scene.demo.exists() {
+        "Peers may leave out the provider that is asking, so ask from another node."
+    } else if scene.ui.is_replay() {
+        "Peers do not name you to yourself."
+    } else {
+        "Peers do not name you to yourself. To see their records, type `be far:1` and ask again."
+    }
 }
 
 fn explain_end(query: &Query, lookup: &Lookup, end: LookupEnd) -> String {

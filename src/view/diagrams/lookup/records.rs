@@ -10,7 +10,7 @@ use kadscope_engine::{
     dht::{Failure, Kind, PeerId},
     event::{RecordKind, StoreCheck},
     state::{
-        FoundValue, Lookup, Query,
+        FoundValue, Lookup, Peer, Query,
         queries::lookup::{LookupPeer, PeerStage, StoreStatus},
         records::{
             RecordIdentity,
@@ -39,10 +39,12 @@ pub(super) fn is_outdated(scene: &Scene, query: &Query, admitted: &[PeerId]) -> 
         Mark::FormerHolder => findings.holders.get(peer) != Holding::OtherValue,
         _ => status.words == NEW_COPY,
     };
+    // The headline of `providers` names the providers, and not the peers that point to them.
+    let names_holders = query.kind != Kind::Providers;
     *is_value_replaced
         || *has_arrival
         || lost_providers.iter().any(|peer| !admitted.contains(peer))
-        || findings.statuses(lookup).iter().any(|(peer, status)| is_change(peer, status))
+        || (names_holders && findings.statuses(lookup).iter().any(|(peer, status)| is_change(peer, status)))
 }
 
 struct Findings<'a> {
@@ -187,7 +189,7 @@ impl<'a> Findings<'a> {
     /// Returns `None` if the status with this `mark` still applies.
     fn corrected_status(&self, node: &PeerId, mark: Mark) -> Option<Status> {
         let is_own = *node == self.scene.state.session.peer;
-        let holding = if is_own { self.holders.own } else { Some(self.holders.get(node)) };
+        let holding = if is_own { self.holders.own } else { Some(self.holding(node)) };
         match mark {
             Mark::Holder | Mark::OtherValue if is_own && self.changes.lacks_own_copy => Some(Status::former_holder()),
             Mark::Holder if is_own => self.changes.is_value_replaced.then(Status::former_holder),
@@ -198,6 +200,12 @@ impl<'a> Findings<'a> {
             }
             _ => None,
         }
+    }
+
+    /// Returns what a peer holds now. Once the value is replaced, `holders` no longer tracks the old value's peers.
+    fn holding(&self, peer: &PeerId) -> Holding {
+        let is_gone = self.changes.is_value_replaced && self.scene.state.peers.get(peer).is_some_and(Peer::is_gone);
+        if is_gone { Holding::Gone } else { self.holders.get(peer) }
     }
 
     /// Returns what has become of a peer's copy, unless it is still there. A peer that was sent an announcement may
@@ -212,8 +220,9 @@ impl<'a> Findings<'a> {
         {
             return Some(Status::new(mark, "discarded°"));
         }
-        Some(match self.holders.get(peer) {
+        Some(match self.holding(peer) {
             _ if scene.is_stopped(peer) => Status::new(Mark::Lost, "now stopped"),
+            Holding::Gone if self.changes.is_value_replaced => Status::new(Mark::Lost, "now gone"),
             _ if self.changes.is_value_replaced => Status::former_holder(),
             _ if is_announcement && scene.state.ignores_announcement(query, peer) => {
                 Status::new(Mark::Responded, "ignores it")

@@ -129,3 +129,11 @@ fn mouse_starts_off_in_gnu_screen_and_its_reports_are_never_typed() {
     session.run("ping n3", "n3: connected");
     session.terminate();
 }
+
+#[test]
+fn theme_command_says_that_it_is_not_saved() {
+    let mut session = Terminal::start(&["demo", "3", "--expert"]);
+    session.wait_for("n0>");
+    session.type_keys("theme color-blind\r");
+    session.wait_for("theme color-blind, for this session. To keep it");
+}

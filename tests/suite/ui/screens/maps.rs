@@ -266,7 +266,7 @@ fn real_node_does_not_call_unchecked_copy_missing() {
     world.now = timestamp(190.0);
 
     let screen = network_map(world).screen(120, 36);
-    assert_shows(&screen, "“color” was seen 2 min ago on 1 of its 2 closest known peers");
+    assert_shows(&screen, "“color” was seen 2 min ago on 1 of the 2 known peers");
     assert_shows(&screen, "1 close peer was not checked.");
     assert_shows(&screen, "you and 2 known peers");
     assert_hides(&screen, "□");

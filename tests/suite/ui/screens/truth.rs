@@ -14,6 +14,7 @@ mod changes;
 mod checks;
 mod claims;
 mod evidence;
+mod first_steps;
 mod late;
 mod network;
 mod numbers;

@@ -142,7 +142,44 @@ impl Copies<'_> {
             (_, []) if self.is_storing => "The announcement has not reached another node yet.".to_owned(),
             (_, []) => format!("No other node is known to point to {pointee}."),
             (_, [only]) if *only == local_peer => format!("This node points to {pointee}."),
+            _ if self.spans_all_peers() => self.describe_pointer_count(pointers.len()),
             _ => self.describe_close_pointers(&pointee, closer_faults),
+        }
+    }
+
+    /// Returns whether every known peer that could hold the record is among the closest, so that the word says nothing.
+    fn spans_all_peers(&self) -> bool {
+        let Scene { state, demo, .. } = *self.scene;
+        let mut servers = state.peers.iter().filter(|peer| peer.can_store());
+        let is_known = |peer: &PeerId| *peer == state.session.peer || state.peers.get(peer).is_some();
+        !demo.exists()
+            && state.crawls.latest.is_none()
+            && self.closest.iter().all(is_known)
+            && servers.all(|peer| self.closest.contains(&peer.id))
+    }
+
+    /// Returns a sentence such as "3 other nodes know that."
+    fn describe_pointer_count(&self, count: usize) -> String {
+        let nodes = pluralize(count, "other node");
+        match self.evidence {
+            Evidence::Seen(at) if text::format_age(at, self.scene.now).is_some() => {
+                format!("{nodes} knew that {}.", text::format_ago(at, self.scene.now))
+            }
+            _ => format!("{nodes} {} that.", inflect(count, "knows", "know")),
+        }
+    }
+
+    /// Returns a phrase such as "2 of the 4 known peers". Like the tree's heading, it also counts those that are gone.
+    fn describe_known_holders(&self) -> String {
+        let held = self.holders().count() - usize::from(self.has_own_copy());
+        let is_short =
+            self.is_expected() && self.closest.iter().any(|peer| self.is_checked(peer) && !self.has_copy(peer));
+        match self.scene.state.peers.len().max(held) {
+            1 => "the only known peer".to_owned(),
+            2 if held == 2 => "both known peers".to_owned(),
+            total if held == total => format!("all {total} known peers"),
+            total if is_short => format!("only {held} of the {total} known peers"),
+            total => format!("{held} of the {total} known peers"),
         }
     }
 
@@ -267,7 +304,10 @@ impl Copies<'_> {
 
     /// Returns a phrase for the closest nodes that have a copy, such as "3 of its 4 closest running nodes".
     fn describe_closest_holders(&self, closer_faults: &[Mark]) -> String {
-        let Scene { state, demo, .. } = *self.scene;
+        if self.spans_all_peers() {
+            return self.describe_known_holders();
+        }
+        let demo = self.scene.demo;
         let total = self.closest.len();
         let held = self.count_closest(|peer| self.has_copy(peer));
         let is_short = self.is_expected() && self.closest.iter().all(|peer| self.is_checked(peer));
@@ -275,7 +315,6 @@ impl Copies<'_> {
         let noun =
             format!("{} {}", format_closest(self.qualifier(closer_faults)), if are_peers { "peer" } else { "node" });
         let phrase = match held {
-            3.. if held == state.peers.len() && are_peers => format!("all {total} known peers"),
             1 if total == 1 => format!("its {noun}"),
             0 => format!("none of its {}", pluralize(total, &noun)),
             2 if total == 2 => format!("both of its {noun}s"),
@@ -294,8 +333,12 @@ impl Copies<'_> {
         let Scene { state, now, .. } = *self.scene;
         let held = self.count_closest(|peer| self.has_copy(peer));
         let closest = self.describe_closest_holders(closer_faults);
-        let is_own_copy_extra = self.has_own_copy() && !self.closest.contains(&state.session.peer);
-        let farther = self.holders().count() - held - usize::from(is_own_copy_extra);
+        let (is_own_copy_extra, farther) = if self.spans_all_peers() {
+            (self.has_own_copy(), 0)
+        } else {
+            let is_extra = self.has_own_copy() && !self.closest.contains(&state.session.peer);
+            (is_extra, self.holders().count() - held - usize::from(is_extra))
+        };
         let conjunction = if held == 0 { "but" } else { "and" };
         let rest = match (is_own_copy_extra, farther) {
             (false, 0) => String::new(),

@@ -59,9 +59,9 @@ async fn empty_provider_list_leaves_an_announcement_as_sent() {
     let mut network = play_providers(&["join alice", "join bob", "alice: provide film"]).await;
     play_checked(&mut network, "alice: providers film").await;
     assert_shows(&query_view(&network, "alice", Pane::Queries), "named no other");
-    assert_shows(&query_view(&network, "alice", Pane::Nodes), "was sent to its closest known peer");
+    assert_shows(&query_view(&network, "alice", Pane::Nodes), "was sent to the only known peer");
     assert_shows(&record_view(&network, "alice", Some("alice")), "(bob)  sent; returned none");
-    assert_shows(&query_view(&network, "alice", Pane::Queries), "Peers may leave out the provider that is asking.");
+    assert_shows(&query_view(&network, "alice", Pane::Queries), "Peers may leave out the provider that is asking");
 
     play_checked(&mut network, "alice: unprovide film").await;
     play_checked(&mut network, "alice: providers film").await;
