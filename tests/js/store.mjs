@@ -1,12 +1,8 @@
-// A js-libp2p server that stores values under /v/. Prints its address, and then runs each line `KEY VALUE` as a put.
-import { createInterface } from 'node:readline'
+// A js-libp2p server that stores values under /v/. Prints its address, and runs until its input ends.
 import { start } from './start.mjs'
 
-const node = await start({ validators: { v: async () => {} }, selectors: { v: () => 0 } })
+// By default, js-libp2p accepts only five connections per second from one host.
+const stack = { connectionManager: { inboundConnectionThreshold: Infinity } }
+const node = await start({ validators: { v: async () => {} }, selectors: { v: () => 0 } }, stack)
 console.log(String(node.getMultiaddrs()[0]))
-for await (const line of createInterface({ input: process.stdin })) {
-  const [key, value] = line.split(' ').map(text => new TextEncoder().encode(text))
-  await node.contentRouting.put(key, value)
-  console.log('stored')
-}
-process.exit()
+process.stdin.on('end', () => process.exit()).resume()

@@ -119,14 +119,13 @@ impl<'a> Comparison<'a, '_> {
 
     /// Returns the peers that still hold a value which an earlier run of this node has replaced.
     ///
-    /// Someone may have put that value again on purpose. So another peer must still have this node's value, and the
-    /// holder must not have been seen with it.
+    /// Someone may have put that value again on purpose. So at least as many peers must still have this node's value,
+    /// and the holder must not have been seen with it.
     pub(super) fn stale_holders(&self) -> Vec<PeerId> {
-        if self.found.iter().all(|copy| self.has_other_value(copy)) {
-            return Vec::new();
-        }
         let stale = self.found.iter().filter(|copy| self.was_replaced_by_this_node(copy) && !self.may_be_update(copy));
-        stale.map(|copy| copy.holder).collect()
+        let stale: Vec<PeerId> = stale.map(|copy| copy.holder).collect();
+        let current_count = self.found.iter().filter(|copy| !self.has_other_value(copy)).count();
+        if stale.len() <= current_count { stale } else { Vec::new() }
     }
 
     /// Returns whether the data directory lists a copy among this node's earlier values.

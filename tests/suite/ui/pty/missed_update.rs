@@ -1,8 +1,10 @@
-//! A js-libp2p server, which drops the publisher of a record, sleeps through an update from a data directory.
+//! js-libp2p servers, which drop the publisher of a record, miss updates from a data directory.
+//!
+//! No other kadscope node takes part, because its versions would decide.
 
 use tempfile::TempDir;
 
-use super::{path_in, server::Server, writes::ask};
+use super::path_in;
 use crate::common::{
     assertions::assert_contains,
     child::Process,
@@ -12,65 +14,83 @@ use crate::common::{
     wait::wait_until,
 };
 
-const WEBSOCKET: [&str; 2] = ["--listen", "/ip4/127.0.0.1/tcp/0/ws"];
-
 struct Servers {
-    js: Process,
-    js_address: String,
-    kadscope: Server,
+    addresses: Vec<String>,
     folder: TempDir,
+    _processes: Vec<Process>,
 }
 
 impl Servers {
-    fn start() -> Option<Self> {
-        let js = Process::start(node_js_command()?.arg("store.mjs"));
-        let js_address = js.read_line();
-        let kadscope = Server::start(&[&WEBSOCKET[..], &["--peer", &js_address]].concat());
-        Some(Self { js, js_address, kadscope, folder: temp_dir() })
+    fn start(count: usize) -> Option<Self> {
+        let start = |_| Some(Process::start(node_js_command()?.arg("store.mjs")));
+        let processes: Vec<Process> = (0..count).map(start).collect::<Option<_>>()?;
+        let addresses = processes.iter().map(Process::read_line).collect();
+        Some(Self { addresses, folder: temp_dir(), _processes: processes })
     }
 
-    fn publisher_args(&self) -> [String; 4] {
-        ["--data".to_owned(), path_in(&self.folder, "data"), "--peer".to_owned(), self.kadscope.address()]
-    }
-
-    fn publish(&self, lines: &[&str]) {
-        let args = self.publisher_args();
-        let output = run_kadscope(&loopback_args(&args.each_ref().map(String::as_str)), lines);
+    /// Runs commands on a client that knows only some of the servers, and returns its output.
+    fn run(&self, servers: &[usize], options: &[&str], commands: &[&str]) -> String {
+        let dials: Vec<String> = servers.iter().map(|index| format!("dial {}", self.addresses[*index])).collect();
+        let lines: Vec<&str> = dials.iter().map(String::as_str).chain(commands.iter().copied()).collect();
+        let output = run_kadscope(&loopback_args(&[&["--mode", "client", "--ready", "0"], options].concat()), &lines);
         assert!(output.status.success(), "{}", combined_output(&output));
+        combined_output(&output)
     }
 
-    fn js_value(&self, key: &str) -> String {
-        ask(&self.kadscope, &format!("ask {} {key}", self.js_address))
+    /// Puts `value` under each of `keys` on all servers, from the data directory.
+    fn publish(&self, keys: &[&str], value: &str) {
+        let puts: Vec<String> = keys.iter().map(|key| format!("put {key} {value}")).collect();
+        let puts: Vec<&str> = puts.iter().map(String::as_str).collect();
+        let all: Vec<usize> = (0..self.addresses.len()).collect();
+        self.run(&all, &["--data", &path_in(&self.folder, "data")], &puts);
     }
 
-    /// Repeats a put until it reaches the other server too, which js-libp2p takes into its table only after a ping.
-    fn put_with_js(&mut self, key: &str, value: &str) {
-        let has_arrived = || {
-            self.js.send_line(&format!("{key} {value}"));
-            self.js.wait_for("stored");
-            ask(&self.kadscope, "records").lines().any(|line| line.contains(key) && line.contains(value))
-        };
-        wait_until(has_arrived, || format!("{key} has not reached the other server"));
+    /// Leaves a value on some servers, as if they had missed an update or someone else had put it.
+    fn overwrite(&self, servers: &[usize], key: &str, value: &str) {
+        self.run(servers, &[], &[&format!("put {key} {value}")]);
+    }
+
+    fn value(&self, server: usize, key: &str) -> String {
+        self.run(&[], &[], &[&format!("ask {} {key}", self.addresses[server])])
+    }
+
+    /// Restarts the publisher, and runs it until it has put its value of `key` on the first server.
+    fn restart_until_repaired(&self, key: &str, value: &str) {
+        let mut command = kadscope();
+        command.args(["run", "-", "--data", &path_in(&self.folder, "data")]).args(loopback_args(&["--mode", "server"]));
+        command.args(self.addresses.iter().flat_map(|address| ["--peer", address]));
+        let publisher = Process::start(&mut command);
+        wait_until(|| self.value(0, key).contains(value), || self.value(0, key));
+        assert_eq!(publisher.finish(), Some(0));
     }
 }
 
 #[test]
-fn publisher_replaces_only_the_earlier_value_that_nobody_has_put_again() {
-    let Some(mut servers) = Servers::start() else { return };
-    let dial = format!("dial {}", servers.js_address);
-    servers.publish(&[&dial, "put /v/again first", "put /v/other first", "put /v/room first"]);
-    servers.js.send_signal("STOP");
-    servers.publish(&["put /v/again second", "put /v/other second", "put /v/room second"]);
-    servers.js.send_signal("CONT");
-    assert_contains(&servers.js_value("/v/room"), "first");
-    servers.put_with_js("/v/again", "first");
-    servers.put_with_js("/v/other", "third");
+fn one_server_with_the_earlier_value_is_repaired_if_another_has_the_later_one() {
+    let Some(servers) = Servers::start(2) else { return };
+    let keys = ["/v/again", "/v/other", "/v/room"];
+    servers.publish(&keys, "first");
+    servers.publish(&keys, "second");
+    servers.overwrite(&[0, 1], "/v/again", "first");
+    servers.overwrite(&[0], "/v/other", "third");
+    servers.overwrite(&[0], "/v/room", "first");
 
-    let mut command = kadscope();
-    command.args(["run", "-"]).args(loopback_args(&["--mode", "server"])).args(servers.publisher_args());
-    let publisher = Process::start(&mut command);
-    wait_until(|| servers.js_value("/v/room").contains("second"), || servers.js_value("/v/room"));
-    assert_eq!(publisher.finish(), Some(0));
-    assert_contains(&servers.js_value("/v/again"), "first");
-    assert_contains(&servers.js_value("/v/other"), "third");
+    servers.restart_until_repaired("/v/room", "second");
+    assert_contains(&servers.value(0, "/v/again"), "first");
+    assert_contains(&servers.value(0, "/v/other"), "third");
+}
+
+#[test]
+fn restart_does_not_undo_a_write_that_most_servers_have() {
+    let Some(servers) = Servers::start(4) else { return };
+    let keys = ["/v/again", "/v/room"];
+    servers.publish(&keys, "first");
+    servers.publish(&keys, "second");
+    servers.overwrite(&[0, 1, 2], "/v/again", "first");
+    servers.overwrite(&[0], "/v/room", "first");
+
+    servers.restart_until_repaired("/v/room", "second");
+    for server in 0..3 {
+        assert_contains(&servers.value(server, "/v/again"), "first");
+    }
 }
