@@ -431,6 +431,9 @@ onload = () => {
 
 /// Returns the command that starts a browser without a window or network access, with its profile in `dir`.
 fn browser_command(dir: &Path) -> Option<Command> {
+    if std::env::var_os("KADSCOPE_SKIP_BROWSER").is_some() {
+        return None;
+    }
     let is_installed = |name: &&str| runs(name, &["--version"]);
     // Chrome comes first, because Ubuntu denies its sandbox to the Chromium snapshot on GitHub's runners.
     let Some(browser_name) = ["google-chrome", "chromium"].into_iter().find(is_installed) else {
