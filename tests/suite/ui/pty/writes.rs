@@ -67,9 +67,10 @@ fn line_typed_while_a_write_is_awaited_reaches_the_shell() {
     let mut shell = Terminal::start_program("sh", &args, &[]);
     shell.wait_for("Routing table · 1 peer");
     server.signal("STOP");
-    shell.run("put color red\rquit", "waiting for 1 write");
+    shell.type_line("put color red\rquit");
+    shell.wait_for_screen("the shell's screen", |screen| !screen.contains("Routing table"));
     // Nothing announces the end of the last poll for input, so this takes as long as a fast typist would.
-    thread::sleep(Duration::from_millis(700));
+    thread::sleep(Duration::from_millis(500));
     shell.type_line("hello");
 
     shell.wait_for("the shell got hello");
