@@ -47,7 +47,7 @@ use kadscope_engine::{
     event::Warning,
     format::{escape, format_exact_duration},
     recording::OpenError,
-    remote::{AttachTarget, ScriptSession},
+    remote::{AttachTarget, Forwarder, ScriptSession},
     session::{self, Hub, Progress, RecordingOptions, Session, ShutdownReport, Signal},
     state::{DemoNetwork, State},
 };
@@ -61,6 +61,8 @@ use stdin::spawn_stdin_reader;
 const ENCODER_STALL_TIMEOUT: Duration = Duration::from_secs(5);
 /// After a signal, how long the reader of standard output has to take the remaining output.
 const SIGNAL_FLUSH_TIMEOUT: Duration = Duration::from_secs(2);
+/// Connecting takes two seconds if the program does not mark the end of its history.
+const MIN_CONNECT_TIMEOUT: Duration = Duration::from_secs(3);
 
 /// A function that renders the screen as the explorer would show it.
 pub type RenderScreen = fn(&State, &DemoNetwork, Timestamp, ScreenFormat) -> String;
@@ -193,9 +195,22 @@ pub async fn attach(config: AttachConfig) -> Result<ExitReason, Error> {
     let connection_error = |reason| Error::ReadEvents { file: name.clone(), reason };
 
     let mut stop_signal = pin!(session::shutdown_signal()?);
+    let forwarder = Forwarder::default();
+    let connecting = spawn_blocking({
+        let forwarder = forwarder.clone();
+        move || ScriptSession::connect(&target, &forwarder)
+    });
+    let limit = command_timeout.map_or(Duration::MAX, |limit| limit.max(MIN_CONNECT_TIMEOUT));
     let session = select! {
-        signal = &mut stop_signal => return Ok(ExitReason::Signal(signal)),
-        connected = spawn_blocking(move || ScriptSession::connect(&target)) => {
+        signal = &mut stop_signal => {
+            forwarder.kill();
+            return Ok(ExitReason::Signal(signal));
+        }
+        connected = timeout(limit, connecting) => {
+            let Ok(connected) = connected else {
+                forwarder.kill();
+                return Err(connection_error(OpenError::TimedOut(limit)));
+            };
             connected.map_err(|_| Error::Panicked)?.map_err(connection_error)?
         }
     };

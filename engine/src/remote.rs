@@ -39,6 +39,7 @@ use crate::{
     session::{CommandTicket, IdSender, SentLines},
 };
 use connection::Connection;
+pub use connection::Forwarder;
 use copier::SpoolCopier;
 use feed::Feed;
 pub use instances::other_instances;

@@ -28,7 +28,7 @@ const RETRY_INTERVAL: Duration = Duration::from_millis(200);
 /// A socket that stays silent for this long gets a hint. The tap's own warning about its swarm is printed earlier.
 const SILENT_SOCKET_TIMEOUT: Duration = Duration::from_secs(5);
 const SILENT_SOCKET_HINT: &str =
-    "connected, but received no events. Make sure that the program calls `Tap::new(kad).peer_id(me)`";
+    "connected, but received no events. The program may be suspended, or may not call `Tap::new(kad).peer_id(me)`";
 
 /// A source of events other than a node in this process.
 #[derive(Clone, PartialEq, Eq, Debug)]

@@ -91,6 +91,9 @@ pub enum OpenError {
     /// The connection was closed before the first line arrived, for the given reason.
     #[error("no events received: {0}")]
     ClosedBeforeFirstLine(String),
+    /// The node did not send its history in this time.
+    #[error("no response within {}; the program may be suspended or overloaded", crate::format::format_exact_duration(*.0))]
+    TimedOut(std::time::Duration),
     #[error("the node exited or closed the connection")]
     Closed,
     #[error("no such file or socket; is the node running?")]

@@ -5,8 +5,8 @@ use std::fs;
 use std::{
     io::{self, BufRead as _, BufReader, Read as _, Write},
     path::Path,
-    process::{Child, Command, Stdio},
-    sync::Arc,
+    process::{Child, Command, ExitStatus, Stdio},
+    sync::{Arc, OnceLock},
     thread::{self, JoinHandle},
     time::{Duration, Instant},
 };
@@ -59,7 +59,7 @@ struct Greeting {
 
 /// A child process that is killed when this is dropped.
 struct ChildProcess {
-    child: Child,
+    child: Arc<Mutex<Child>>,
     errors: Arc<Mutex<ErrorTail>>,
     stderr_reader: JoinHandle<()>,
 }
@@ -67,10 +67,8 @@ struct ChildProcess {
 impl ChildProcess {
     /// Lets the process exit or kills it, and returns its last error message or else its exit status.
     fn terminate(&mut self) -> String {
-        wait_briefly_until(|| !matches!(self.child.try_wait(), Ok(None)));
-        // This fails harmlessly if the process has already exited.
-        let _ = self.child.kill();
-        let status = self.child.wait();
+        wait_briefly_until(|| !matches!(self.child.lock().try_wait(), Ok(None)));
+        let status = kill(&self.child);
 
         // Another process may have inherited the pipe and keep it open, so the thread cannot be joined.
         wait_briefly_until(|| self.stderr_reader.is_finished());
@@ -87,9 +85,27 @@ impl ChildProcess {
 
 impl Drop for ChildProcess {
     fn drop(&mut self) {
-        // This fails harmlessly if the process has already exited.
-        let _ = self.child.kill();
-        let _ = self.child.wait();
+        let _ = kill(&self.child);
+    }
+}
+
+fn kill(child: &Mutex<Child>) -> io::Result<ExitStatus> {
+    let mut child = child.lock();
+    // This fails harmlessly if the process has already exited.
+    let _ = child.kill();
+    child.wait()
+}
+
+/// A handle with which another thread can end the forwarding command of a connection that is still being opened.
+#[derive(Clone, Default)]
+pub struct Forwarder(Arc<OnceLock<Arc<Mutex<Child>>>>);
+
+impl Forwarder {
+    /// Kills the command, if one has been started.
+    pub fn kill(&self) {
+        if let Some(child) = self.0.get() {
+            let _ = kill(child);
+        }
     }
 }
 
@@ -104,10 +120,7 @@ fn wait_briefly_until(mut condition: impl FnMut() -> bool) {
 impl Connection {
     /// Connects, sends the viewer's ID if there is one, and waits for the first event.
     pub(super) fn open(place: &AttachTarget, viewer_id: Option<&ViewerToken>) -> Result<Self, OpenError> {
-        let mut connection = match place {
-            AttachTarget::Socket(path) => connect_socket(path)?,
-            AttachTarget::Command(command_line) => spawn_child(command_line)?,
-        };
+        let mut connection = Self::start(place)?;
         if let Some(viewer_id) = viewer_id
             && let Some(writer) = &mut connection.writer
         {
@@ -117,6 +130,23 @@ impl Connection {
 
         connection.read_first_event()?;
         Ok(connection)
+    }
+
+    /// Like [`Self::open`] without a viewer's ID, but lets `forwarder` end the wait.
+    pub(super) fn open_with(place: &AttachTarget, forwarder: &Forwarder) -> Result<Self, OpenError> {
+        let mut connection = Self::start(place)?;
+        if let Some(process) = &connection.process {
+            forwarder.0.get_or_init(|| Arc::clone(&process.child));
+        }
+        connection.read_first_event()?;
+        Ok(connection)
+    }
+
+    fn start(place: &AttachTarget) -> Result<Self, OpenError> {
+        match place {
+            AttachTarget::Socket(path) => connect_socket(path),
+            AttachTarget::Command(command_line) => spawn_child(command_line),
+        }
     }
 
     fn new(
@@ -262,7 +292,7 @@ fn spawn_child(command_line: &[String]) -> Result<Connection, OpenError> {
         }
     })?;
 
-    let process = ChildProcess { child, errors, stderr_reader };
+    let process = ChildProcess { child: Arc::new(Mutex::new(child)), errors, stderr_reader };
     Ok(Connection::new(stdout, stdin, Some(process)))
 }
 

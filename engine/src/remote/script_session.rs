@@ -13,7 +13,11 @@ use std::{
 use parking_lot::Mutex;
 use tokio::sync::{mpsc, oneshot};
 
-use super::{AttachTarget, connection::Connection, write_line};
+use super::{
+    AttachTarget,
+    connection::{Connection, Forwarder},
+    write_line,
+};
 use crate::{
     dht::{NodeEvent, PeerId, SessionInfo, Timestamp},
     event::Event,
@@ -55,8 +59,8 @@ impl ScriptSession {
     ///
     /// # Errors
     /// Returns an error if the connection cannot be established.
-    pub fn connect(target: &AttachTarget) -> Result<Self, OpenError> {
-        let mut connection = Connection::open(target, None)?;
+    pub fn connect(target: &AttachTarget, forwarder: &Forwarder) -> Result<Self, OpenError> {
+        let mut connection = Connection::open_with(target, forwarder)?;
         let writer = connection.writer.take().ok_or(OpenError::Closed)?;
         let host_program = connection.host_program.take();
         let has_acks = connection.has_acks;
