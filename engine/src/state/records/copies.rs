@@ -18,6 +18,8 @@ const MAX_ROUNDS: usize = 60;
 pub struct CopyHistory {
     /// The least recently checked key comes first.
     entries: VecDeque<CopyRounds>,
+    /// The records for which no peer responded in the latest round.
+    unanswered: VecDeque<(Key, RecordKind)>,
 }
 
 /// The rounds for one key and kind of record.
@@ -84,6 +86,17 @@ impl CopyHistory {
         self.entries.iter().rev()
     }
 
+    /// Notes whether any peer responded in a round. Returns whether that is a change.
+    pub(in crate::state) fn set_answered(&mut self, key: &Key, kind: RecordKind, is_answered: bool) -> bool {
+        let record = (key.clone(), kind);
+        let was_answered = !self.unanswered.contains(&record);
+        self.unanswered.retain(|other| *other != record);
+        if !is_answered {
+            push_bounded(&mut self.unanswered, record, MAX_KEYS);
+        }
+        is_answered != was_answered
+    }
+
     /// Adds a round. Returns whether its marks differ from those of the previous one. Canceled rounds do not count.
     ///
     /// `wall_clock` is the time of day that corresponds to `at`, if it is known.
@@ -102,7 +115,9 @@ impl CopyHistory {
 
         let summary = RoundSummary::new(key, copies, at, wall_clock);
         let previous = summaries.iter().rfind(|previous| !previous.is_canceled());
-        let has_changed = !summary.is_canceled() && previous.is_some_and(|previous| previous.marks != summary.marks);
+        let has_other_marks = previous.is_some_and(|previous| previous.marks != summary.marks);
+        let has_changed = !summary.is_canceled()
+            && (self.set_answered(key, copies.kind, summary.responder_count > 0) || has_other_marks);
         push_bounded(&mut summaries, summary, MAX_ROUNDS);
 
         let round = RoundResult { query, at, copies: copies.clone() };
