@@ -3,11 +3,13 @@
 use std::{
     env,
     io::{self, IsTerminal as _, Write as _},
+    mem,
     sync::atomic::{AtomicBool, Ordering::Relaxed},
     time::Duration,
 };
 
 use kadscope_engine::time_of_day;
+use parking_lot::Mutex;
 use tokio::time::Instant;
 
 /// How long an operation must take before its progress is shown.
@@ -25,6 +27,9 @@ static USES_LOG_FORMAT: AtomicBool = AtomicBool::new(false);
 /// Whether printed text must stay unchanged, because the user may be following it with a screen reader.
 static REDRAW_DISABLED: AtomicBool = AtomicBool::new(false);
 
+/// Whether a progress line is on the terminal, where other output would run into it.
+static IS_PROGRESS_SHOWN: Mutex<bool> = Mutex::new(false);
+
 /// Prints a message to standard error.
 ///
 /// Unlike `eprintln!`, this does not panic if standard error is gone after a hangup.
@@ -32,6 +37,7 @@ pub fn print_message(message: &str) {
     if USES_LOG_FORMAT.load(Relaxed) {
         log("!", message);
     } else {
+        erase_progress();
         let _ = writeln!(io::stderr(), "kadscope: {message}");
     }
 }
@@ -49,6 +55,7 @@ pub(crate) fn disable_redraw() {
 /// Prints a log line. It has no timestamp if it goes to the systemd journal, which adds its own.
 pub(crate) fn log(symbol: &str, message: &str) {
     let timestamp = if is_journal() { String::new() } else { time_of_day::format_date_time(time_of_day::now()) + " " };
+    erase_progress();
     let _ = writeln!(io::stderr(), "{timestamp}{symbol} {message}");
 }
 
@@ -64,6 +71,14 @@ fn is_journal() -> bool {
 #[cfg(not(unix))]
 fn is_journal() -> bool {
     false
+}
+
+/// Erases the progress line, if there is one. Anything that may print to the terminal must call this first.
+pub(crate) fn erase_progress() {
+    let mut is_shown = IS_PROGRESS_SHOWN.lock();
+    if mem::take(&mut *is_shown) {
+        let _ = write!(io::stderr(), "{ERASE_LINE}");
+    }
 }
 
 /// A progress line that is updated in place, and erased when it is dropped.
@@ -88,7 +103,9 @@ impl ProgressLine {
 
         let status: String = status.chars().filter(|c| !c.is_control()).take(MAX_PROGRESS_CHARS).collect();
         if can_redraw() {
+            let mut is_shown = IS_PROGRESS_SHOWN.lock();
             let _ = write!(io::stderr(), "{ERASE_LINE}{status}: {} s", elapsed.as_secs());
+            *is_shown = true;
         } else if !self.is_shown {
             print_message(&format!("{status} …"));
         }
@@ -98,9 +115,7 @@ impl ProgressLine {
 
 impl Drop for ProgressLine {
     fn drop(&mut self) {
-        if self.is_shown && can_redraw() {
-            let _ = write!(io::stderr(), "{ERASE_LINE}");
-        }
+        erase_progress();
     }
 }
 

@@ -135,8 +135,6 @@ async fn try_open(
         }
         if hint_deadline.is_some_and(|deadline| deadline <= Instant::now()) {
             hint_deadline = None;
-            // Dropping the progress line erases it, so that the hint gets a line of its own.
-            *progress = ProgressLine::new();
             print_message(&format!("{name}: {SILENT_SOCKET_HINT}"));
         }
     };

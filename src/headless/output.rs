@@ -4,7 +4,7 @@
 
 use std::{
     collections::VecDeque,
-    io::{self, Read as _, Write},
+    io::{self, IsTerminal as _, Read as _, Write},
     sync::Arc,
     thread,
 };
@@ -12,6 +12,7 @@ use std::{
 use parking_lot::{Condvar, Mutex};
 use tokio::sync::watch;
 
+use crate::stderr::erase_progress;
 use kadscope_engine::{
     dht::plain_error_message,
     recording::{OffsetReader, Spool},
@@ -176,6 +177,9 @@ impl Shared {
         }
         drop(backlog);
 
+        if io::stdout().is_terminal() {
+            erase_progress();
+        }
         writer.write_all(&chunk[..length])?;
         writer.flush()?;
         self.status.send_modify(|status| status.unwritten_bytes -= length as u64);

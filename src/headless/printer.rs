@@ -3,7 +3,7 @@
 use std::io::{self, IsTerminal as _};
 
 use super::output::Output;
-use crate::stderr::print_message;
+use crate::stderr::{erase_progress, print_message};
 use kadscope_engine::format::escape;
 
 const NOT_PLAIN_TEXT_MESSAGE: &str =
@@ -63,7 +63,7 @@ impl Printer {
                     escaped.push_str(&escape(line));
                     escaped.push('\n');
                 }
-                self.output.push(escaped.as_bytes());
+                self.push(escaped.as_bytes());
             }
             Stream::Stdout | Stream::Stderr => {
                 for line in text.lines() {
@@ -80,7 +80,13 @@ impl Printer {
         if !is_plain_text && io::stdout().is_terminal() {
             return Err(NOT_PLAIN_TEXT_MESSAGE.to_owned());
         }
-        self.output.push(value);
+        self.push(value);
         Ok(())
+    }
+
+    /// Even a pipe may lead to the terminal.
+    fn push(&self, bytes: &[u8]) {
+        erase_progress();
+        self.output.push(bytes);
     }
 }

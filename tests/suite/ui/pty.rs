@@ -30,6 +30,7 @@ mod service;
 mod shutdown;
 mod startup;
 mod tour;
+mod watching;
 mod writes;
 
 use std::{

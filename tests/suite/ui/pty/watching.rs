@@ -1,0 +1,98 @@
+//! Scripts and health checks report an outage.
+
+use std::process::{Command, Stdio};
+
+use super::{path_in, read_file, server::Server};
+use crate::common::{
+    assertions::{assert_contains, assert_not_contains},
+    child::Process,
+    process::{KADSCOPE_BIN, RunToEnd as _, kadscope, loopback_args, stderr_text},
+    temp_dir,
+    terminal::Terminal,
+};
+
+#[test]
+fn script_gives_up_on_a_suspended_node() {
+    let server = Server::start(&[]);
+    server.signal("STOP");
+    let mut attach = kadscope();
+    attach.args(["attach", &server.socket(), "--timeout", "1s", "-c", "id"]);
+    let output = attach.run_to_end().expect("failed to start");
+    server.signal("CONT");
+
+    assert_eq!(output.status.code(), Some(2));
+    assert_contains(&stderr_text(&output), "no response within 3s; the program may be suspended");
+}
+
+#[test]
+fn forwarding_command_ends_with_the_script() {
+    let folder = temp_dir();
+    let pid_file = path_in(&folder, "pid");
+    let mut attach = kadscope();
+    attach.args([
+        "attach",
+        "--timeout",
+        "3s",
+        "-c",
+        "id",
+        "--",
+        "sh",
+        "-c",
+        r#"echo $$ >"$0"; exec sleep 600"#,
+        &pid_file,
+    ]);
+    let output = attach.run_to_end().expect("failed to start");
+    assert_contains(&stderr_text(&output), "no response within 3s");
+
+    let pid = read_file(&folder, "pid");
+    let probe = Command::new("sh").args(["-c", "kill -0 $0", pid.trim()]).stderr(Stdio::null()).status();
+    assert!(!probe.expect("failed to run sh").success(), "the command is still running");
+}
+
+#[test]
+fn viewer_says_that_a_silent_program_may_be_suspended() {
+    let server = Server::start(&[]);
+    server.signal("STOP");
+    let viewer = Terminal::start(&["attach", &server.socket()]);
+    viewer.wait_for_wrapped("may be suspended");
+    server.signal("CONT");
+    viewer.wait_for("Routing table");
+}
+
+#[test]
+fn repeated_copies_report_an_outage_and_its_end_once_each() {
+    let mut server = Server::start(&[]);
+    let address = server.address();
+    let mut command = Command::new("sh");
+    command.args(["-c", r#"exec "$@" 2>&1"#, "sh", KADSCOPE_BIN, "run", "-"]);
+    let mut watcher = Process::start(command.args(loopback_args(&["--mode", "client", "--peer", &address])));
+    watcher.send_line("copies a --every 1s");
+    watcher.wait_for("copies a");
+
+    server.stop();
+    watcher.read_until(|line| line.starts_with("kadscope: copies a") && !line.contains("held by"));
+    watcher.send_line("wait 3s");
+    watcher.send_line("id");
+    watcher.read_until(|line| {
+        assert_not_contains(line, "copies a");
+        line.contains("12D3KooW") && !line.contains("kadscope:")
+    });
+
+    let successor = Server::start(&[]);
+    watcher.send_line(&format!("dial {}", successor.address()));
+    watcher.wait_for("kadscope: copies a: held by none of the 1 closest");
+}
+
+#[test]
+fn progress_line_is_erased_before_other_output() {
+    for format in [&["--json"][..], &[]] {
+        let args = [&["run", "--demo", "20", "--k", "4", "--latency", "500ms", "-c", "get zz"], format].concat();
+        let output = Terminal::start(&args).into_raw_output();
+        let progress: Vec<&str> = output.split("\x1b[Kget zz: ").skip(1).collect();
+        assert!(!progress.is_empty(), "{output:?}");
+        for rest in progress {
+            let (_, after) = rest.split_once(" s").expect("the line ends with the time");
+            assert!(after.starts_with('\r') && !after.starts_with("\r\n"), "{rest:?}");
+        }
+    }
+}
