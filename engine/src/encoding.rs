@@ -209,8 +209,8 @@ impl LineEndingConverter {
 pub enum LineError {
     #[error("line {0} is longer than {limit} MiB", limit = MAX_LINE_BYTES >> 20)]
     TooLong(usize),
-    #[error("line {0} is not UTF-8 text; save the file as UTF-8")]
-    NotUtf8(usize),
+    #[error("line {line} is not UTF-8 text; {}", if *.is_file { "save the file as UTF-8" } else { "convert the input to UTF-8" })]
+    NotUtf8 { line: usize, is_file: bool },
     #[error("cannot read the file: {}", describe_io_error(.0))]
     Io(#[from] io::Error),
 }
@@ -224,6 +224,8 @@ pub struct Lines<R> {
     line_number: usize,
     /// Whether the last line was too long, so that its remainder still has to be skipped.
     is_in_long_line: bool,
+    /// Whether the text comes from a regular file, as opposed to a pipe.
+    is_file: bool,
 }
 
 impl Lines<BufReader<File>> {
@@ -232,13 +234,18 @@ impl Lines<BufReader<File>> {
     /// # Errors
     /// Returns an error if the file cannot be opened.
     pub fn open(path: &Path) -> Result<Self, LineError> {
-        Ok(Self::new(BufReader::new(File::open(path)?)))
+        Ok(Self { is_file: path.is_file(), ..Self::new(BufReader::new(File::open(path)?)) })
     }
 }
 
 impl<R: BufRead> Lines<R> {
     pub fn new(inner: R) -> Self {
-        Self { reader: BufReader::new(NormalizingReader::new(inner)), line_number: 0, is_in_long_line: false }
+        Self {
+            reader: BufReader::new(NormalizingReader::new(inner)),
+            line_number: 0,
+            is_in_long_line: false,
+            is_file: false,
+        }
     }
 
     fn read_line(&mut self) -> Result<Option<(usize, String)>, LineError> {
@@ -260,7 +267,8 @@ impl<R: BufRead> Lines<R> {
             return Err(LineError::TooLong(self.line_number));
         }
 
-        let line = String::from_utf8(line).map_err(|_| LineError::NotUtf8(self.line_number))?;
+        let line = String::from_utf8(line)
+            .map_err(|_| LineError::NotUtf8 { line: self.line_number, is_file: self.is_file })?;
         Ok(Some((self.line_number, line.trim_start_matches(BOM).to_owned())))
     }
 }
@@ -328,7 +336,7 @@ mod tests {
         for bytes in [&b"gr\xfcn"[..], b"\xff\xfea\0\0\xd8a\0", b"\xff\xfea\0b", b"\xff\xfea\0\0\xd8"] {
             assert_eq!(decode(bytes), None, "{bytes:?}");
             let first = Lines::new(bytes).next();
-            assert!(matches!(first, Some(Err(LineError::NotUtf8(1)))), "{bytes:?}: {first:?}");
+            assert!(matches!(first, Some(Err(LineError::NotUtf8 { line: 1, .. }))), "{bytes:?}: {first:?}");
         }
     }
 

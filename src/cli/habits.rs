@@ -9,7 +9,7 @@ use clap::{
 
 use super::{Arguments, rerun::shell_quote, values::suggest_listen_address};
 use kadscope_engine::{
-    command::{CommandSpec, command_for_line, format_argument},
+    command::{CommandSpec, command_for_line, format_argument, full_width_hint},
     dht::name,
     format::escape_unsafe_chars,
 };
@@ -20,6 +20,9 @@ pub(super) fn suggest_command_line(error: clap::Error, args: &[OsString]) -> cla
         && matches!(option.as_str(), "-v" | "--verbose")
     {
         return with_tip(error, log_tip(args));
+    }
+    if let Some(hint) = refused_word(&error).and_then(full_width_hint) {
+        return with_tip(error, hint);
     }
     let typed: Option<Vec<String>> = args.iter().map(|arg| arg.to_str().map(str::to_owned)).collect();
     let Some(typed) = typed else { return error };
@@ -40,6 +43,14 @@ pub(super) fn suggest_command_line(error: clap::Error, args: &[OsString]) -> cla
     let words: Vec<String> = corrected.iter().skip(1).map(|arg| shell_quote(arg)).collect();
     let tip = format!("run `kadscope {}`", escape_unsafe_chars(&words.join(" ")));
     with_tip(error, tip)
+}
+
+fn refused_word(error: &clap::Error) -> Option<&str> {
+    let kinds = [ContextKind::InvalidValue, ContextKind::InvalidSubcommand, ContextKind::InvalidArg];
+    match kinds.into_iter().find_map(|kind| error.get(kind))? {
+        ContextValue::String(word) => Some(word),
+        _ => None,
+    }
 }
 
 /// Returns the tip for someone who asks for verbose output. It suggests `--log` only if the subcommand accepts it.

@@ -39,21 +39,19 @@ pub fn parse(line: &str, context: Context) -> Result<Command, ParseError> {
 /// ASCII. The original message is kept only if the word would be refused in ASCII too.
 fn explain_full_width(line: &str, error: &ParseError, context: Context) -> Option<ParseError> {
     let word = line.get(error.span.clone())?;
-    let ascii: String = word.chars().map(to_half_width).collect();
-    if ascii == word {
-        return None;
-    }
-
+    let hint = full_width_hint(word)?;
     let mut corrected = line.to_owned();
-    corrected.replace_range(error.span.clone(), &ascii);
+    corrected.replace_range(error.span.clone(), &word.chars().map(to_half_width).collect::<String>());
     let is_still_refused = parse_strict(&corrected, context).is_err_and(|other| other.span.start == error.span.start);
-    let hint = format!(
-        "`{}` has a full-width character; its ASCII form is `{}`",
-        sanitize_input(word),
-        sanitize_input(&ascii)
-    );
     let message = if is_still_refused { format!("{error} ({hint})") } else { hint };
     Some(ParseError::new(error.span.clone(), message))
+}
+
+/// Returns a sentence that gives the ASCII form of a word, if the word has a full-width character.
+pub fn full_width_hint(word: &str) -> Option<String> {
+    let ascii: String = word.chars().map(to_half_width).collect();
+    let [typed, plain] = [word, &ascii].map(sanitize_input);
+    (ascii != word).then(|| format!("`{typed}` has a full-width character; its ASCII form is `{plain}`"))
 }
 
 fn to_half_width(character: char) -> char {

@@ -103,13 +103,11 @@ impl SpanBuilder<'_> {
     }
 }
 
-/// Replaces CJK and full-width punctuation with blanks, so that it ends a link. Each of these characters takes three
-/// bytes, so all offsets stay the same.
+/// Replaces CJK, full-width and typographic punctuation with blanks, so that it ends a link. Each of these characters
+/// takes three bytes, so all offsets stay the same.
 fn blank_wide_punctuation(text: &str) -> String {
-    text.replace(
-        |c: char| matches!(c, '\u{3000}'..='\u{303f}' | '\u{ff01}'..='\u{ff65}') && !c.is_alphanumeric(),
-        "   ",
-    )
+    let is_wide = |c: char| matches!(c, '\u{3000}'..='\u{303f}' | '\u{ff01}'..='\u{ff65}') && !c.is_alphanumeric();
+    text.replace(|c: char| is_wide(c) || matches!(c, '”' | '’' | '…' | '—'), "   ")
 }
 
 #[cfg(test)]
@@ -144,6 +142,10 @@ mod tests {
                 "https://a.example/Schlüssel/网络，好",
                 "{https://a.example/Schlüssel/网络 https://a.example/Schlüssel/网络}，好",
             ),
+            ("“https://a.example/x”", "“{https://a.example/x https://a.example/x}”"),
+            ("‘https://a.example/x’s", "‘{https://a.example/x https://a.example/x}’s"),
+            ("https://a.example/x…or", "{https://a.example/x https://a.example/x}…or"),
+            ("https://a.example/x—or", "{https://a.example/x https://a.example/x}—or"),
             ("*One* copy", "{em:One} copy"),
             ("Run `get *a*`.", "Run {code:get *a*}."),
             ("*only `k`*", "{em:only }{em:{code:k}}"),

@@ -35,6 +35,27 @@ fn refused_word_with_a_full_width_character_is_given_in_ascii() {
 }
 
 #[test]
+fn refused_argument_with_a_full_width_character_is_given_in_ascii() {
+    for (args, ascii) in [
+        (&["--no-mdns", "--peer", "127.0.0.1：9"][..], "127.0.0.1:9"),
+        (&["--demo", "２０"], "20"),
+        (&["--demo", "5", "--latency=５ms"], "5ms"),
+    ] {
+        let message = stderr_text(&run_kadscope(args, &["id"]));
+        assert_contains(&message, &format!("has a full-width character; its ASCII form is `{ascii}`"));
+    }
+}
+
+#[test]
+fn help_says_that_a_key_in_hex_is_hashed_too() {
+    let output = run_kadscope(&["--demo", "2"], &["help key"]);
+    assert_contains(
+        &String::from_utf8_lossy(&output.stdout),
+        "Every key is hashed to find its position, even one in hex",
+    );
+}
+
+#[test]
 fn path_with_a_space_needs_quotes() {
     for line in [r"put --file my\ notes.txt doc", "get --output my notes.txt doc"] {
         assert_contains(&parse_error(line), "quote a path with spaces");

@@ -853,7 +853,7 @@ fn stdin_session_prints_peer_id_and_rejects_invalid_lines() {
     assert_eq!(process.read_line(), "not ok: line 2 is longer than 1 MiB");
 
     process.send_line(b"get \xff");
-    assert_eq!(process.read_line(), "not ok: line 3 is not UTF-8 text; save the file as UTF-8");
+    assert_eq!(process.read_line(), "not ok: line 3 is not UTF-8 text; convert the input to UTF-8");
 
     assert_eq!(process.finish(), Some(1));
 }

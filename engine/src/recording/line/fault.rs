@@ -7,7 +7,7 @@ use crate::dht::field::excerpt;
 /// An error that prevents a line from being decoded.
 #[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
 pub enum DecodeError {
-    #[error("not UTF-8 text; save the file as UTF-8")]
+    #[error("not UTF-8 text; convert the recording to UTF-8")]
     NotUtf8,
     /// The line belongs to a JSON array, or to an object that is spread over several lines.
     #[error("expected one JSON object per line")]
