@@ -1,13 +1,14 @@
 //! The inputs for drawing one frame of the screen, including which parts of the screen to hide.
 
 mod hidden;
+mod session;
 
 use super::theme::Theme;
 use crate::script::guess::Guess;
 use crate::ui::{Spotlight, Ui};
 use hidden::Hidden;
 use kadscope_engine::{
-    dht::{Key, Mode, PeerId, Timestamp},
+    dht::{Key, PeerId, Timestamp},
     event::RecordKind,
     format::format_ago,
     state::{
@@ -61,7 +62,7 @@ impl<'a> Scene<'a> {
     /// `NODES_PER_STEP`, so that the layout does not change with every new peer.
     pub(super) fn small_network_size(&self) -> Option<usize> {
         let Self { state, demo, .. } = self;
-        let size = if demo.exists() {
+        let size = if self.knows_all_nodes() {
             demo.nodes.len().max(demo.initial_size)
         } else if state.is_routing_table_unknown() {
             return None;
@@ -69,11 +70,6 @@ impl<'a> Scene<'a> {
             (state.peak_table_size + 1).next_multiple_of(NODES_PER_STEP)
         };
         (size <= MAX_SMALL_NETWORK).then_some(size)
-    }
-
-    /// Returns whether `put` is a good first command. A client is usually there to look at somebody else's network.
-    pub(super) fn suggests_put(&self) -> bool {
-        self.state.session.mode == Mode::Server && !self.state.stores_only_signed_values
     }
 
     /// Returns the open guess, in which the user predicts the next step of a lookup, if it is about `query`.

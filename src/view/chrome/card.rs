@@ -47,7 +47,7 @@ const MAX_BANNER_LINES: usize = 2;
 ///
 /// The result is empty if there is no caption.
 pub fn caption(scene: &Scene) -> String {
-    if scene.ui.playback().is_some() {
+    if scene.is_played_back() {
         return text::escape(&scene.demo.caption.text).into_owned();
     }
     let Some(script) = scene.ui.shown_script() else { return String::new() };
@@ -56,7 +56,7 @@ pub fn caption(scene: &Scene) -> String {
 
 /// Returns the current caption with everything that a recording or a web page needs.
 pub fn recorded_caption(scene: &Scene) -> Caption {
-    if scene.ui.playback().is_some() {
+    if scene.is_played_back() {
         return scene.demo.caption.clone();
     }
     let Some(script) = scene.ui.shown_script() else { return Caption::default() };
@@ -105,7 +105,7 @@ struct Card {
 
 impl Card {
     fn new(scene: &Scene) -> Option<Self> {
-        if scene.ui.playback().is_some() {
+        if scene.is_played_back() {
             let caption = &scene.demo.caption;
             let progress = caption.position().map(|position| Progress { done: position.number, total: position.total });
             let card = Self { title: "Lecture".to_owned(), progress, text: render_caption(caption, scene.theme) };
@@ -189,7 +189,7 @@ pub(crate) fn height(scene: &Scene, window: Rect) -> u16 {
 }
 
 pub(crate) fn has_caption(scene: &Scene) -> bool {
-    if scene.ui.playback().is_some() { !scene.demo.caption.is_empty() } else { scene.ui.shown_script().is_some() }
+    if scene.is_played_back() { !scene.demo.caption.is_empty() } else { scene.ui.shown_script().is_some() }
 }
 
 /// Returns the number of lines that the card needs in the left column of a wide, short window.

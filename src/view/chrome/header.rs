@@ -58,11 +58,11 @@ fn badges_need_own_line(badges: &[Part], width: u16) -> bool {
 }
 
 pub(crate) fn height(scene: &Scene, width: u16) -> u16 {
-    1 + u16::from(badges_need_own_line(&badges(scene), width)) + u16::from(scene.ui.playback().is_some())
+    1 + u16::from(badges_need_own_line(&badges(scene), width)) + u16::from(scene.is_played_back())
 }
 
 pub(crate) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene) {
-    let (area, playback_line) = split_top(area, area.height.saturating_sub(u16::from(scene.ui.playback().is_some())));
+    let (area, playback_line) = split_top(area, area.height.saturating_sub(u16::from(scene.is_played_back())));
     if let Some(replay) = scene.ui.playback()
         && !playback_line.is_empty()
     {
@@ -153,7 +153,7 @@ fn facts(scene: &Scene, width: usize, address: Option<String>) -> Vec<Part> {
     }
 
     // An external program that is observed through the tap does not report its network or its parameters.
-    if session.program.is_none() {
+    if scene.knows_settings() {
         facts.extend(address.map(|address| quiet(1, address)));
         // With mDNS, the network is called "local network", which is omitted if the address is shown. Without mDNS, the
         // header says "no mDNS" either way.
@@ -176,7 +176,7 @@ fn facts(scene: &Scene, width: usize, address: Option<String>) -> Vec<Part> {
     if !demo.conditions.latency.is_zero() {
         facts.push(quiet(4, format!("latency {}", text::format_short_duration(demo.conditions.latency))));
     }
-    if session.record_ttl != RECORD_TTL && session.program.is_none() {
+    if session.record_ttl != RECORD_TTL && scene.knows_settings() {
         let expendability = if has_address { ESSENTIAL_FACT } else { 4 };
         facts.push(quiet(expendability, format!("TTL {}", text::format_interval(session.record_ttl))));
     }

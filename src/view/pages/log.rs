@@ -70,8 +70,7 @@ fn write_node_facts(page: &mut PageWriter, scene: &Scene) {
     page.field("this node", &session.peer.to_base58());
     page.field("Kademlia", &format!("{} · {mode} · up {uptime}", session.protocol));
 
-    // A tapped program does not report its parameters.
-    if session.program.is_none() {
+    if scene.knows_settings() {
         let caveat = if session.k == MAX_K { String::new() } else { format!(" ({MAX_K} in responses and bootstraps)") };
         let ttl = text::format_interval(session.record_ttl);
         let republish = text::format_interval(session.republish);

@@ -101,7 +101,7 @@ fn draw_map_and_list(
 /// column has a short wording (`■ points`) and a long wording (`■ points to a provider`).
 fn holding_widths(scene: &Scene) -> RangeInclusive<usize> {
     match scene.ui.sort_target(scene.state) {
-        Some(target) if target.kind == RecordKind::Provider && scene.demo.exists() => {
+        Some(target) if target.kind == RecordKind::Provider && scene.knows_all_nodes() => {
             text::width("★ provides")..=text::width("■ points to a provider")
         }
         _ => text::width("■ holds")..=text::width("■ holds"),

@@ -393,7 +393,7 @@ fn widest(scene: &Scene, peers: &[&Peer], format: fn(&Scene, &Peer) -> String) -
 /// Returns the width of the peer column: that of a demo name such as `n12`, or of the end of a peer ID outside a demo
 /// or if the demo has guests, which have no demo names.
 fn id_width(scene: &Scene) -> usize {
-    if scene.demo.exists() && scene.demo.guests.iter().len() == 0 { demo_name_width(scene) } else { TAIL }
+    if scene.has_demo_names() { demo_name_width(scene) } else { TAIL }
 }
 
 /// Returns the width of the column for the names that peers claim, or 0 if none of `peers` claims a name.
@@ -565,7 +565,7 @@ fn why_empty(scene: &Scene) -> Prose {
 
     if state.program.is_awaiting_first_poll() {
         Prose::new("The program has not responded yet.")
-    } else if scene.ui.is_replay() || session.program.is_some() {
+    } else if !scene.takes_commands() {
         Prose::new("No peers known yet.")
     } else if session.is_demo() {
         Prose::new("This node knows no peers yet. Use `bootstrap` or `dial` to find peers.")

@@ -107,7 +107,7 @@ fn tree_notes(scene: &Scene) -> Vec<&'static str> {
     if scene.small_network_size().is_none() {
         notes.push("Where names do not fit, nodes form a pile, with their number on top.");
     }
-    if !scene.demo.exists() {
+    if !scene.knows_all_nodes() {
         notes.push("The tree has only the peers that your node knows, and `crawl` finds more.");
     }
     notes

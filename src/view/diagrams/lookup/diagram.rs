@@ -126,7 +126,7 @@ impl<'a> Diagram<'a> {
 
     fn arrange(scene: &'a Scene<'a>, query: &'a Query, lookup: &'a Lookup, size: Size, titles: Titles) -> Self {
         let mut rows = Rows::new(scene, query, lookup);
-        let Scene { state, demo, ui, .. } = *scene;
+        let Scene { state, ui, .. } = *scene;
         let guess = scene.guess(query);
         let is_crowded = rows.peers.len() + LINES_BESIDE_PEERS > size.height.into();
         let is_short = titles == Titles::Hidden || size.height < MIN_HEIGHT_FOR_DIVIDER;
@@ -149,11 +149,10 @@ impl<'a> Diagram<'a> {
             let statuses = shown().map(|row| &row.status).chain(&rows.own_status);
             statuses.map(words).map(text::width).fold(MIN_RESULT_WIDTH, usize::max)
         };
-        let has_demo_names = demo.exists() && demo.guests.iter().len() == 0;
         let shows_equations = state.short_ids().is_some() && size.width >= MIN_WIDTH_FOR_EQUATIONS;
         let needs = Needs {
             hops: if hops == 1 && query.finished.is_some() { 0 } else { hops },
-            name_width: if has_demo_names {
+            name_width: if scene.has_demo_names() {
                 names::demo_name_width(scene)
             } else {
                 TAIL.max(names::demo_name_width(scene))

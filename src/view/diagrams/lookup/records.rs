@@ -229,7 +229,7 @@ impl<'a> Findings<'a> {
             }
             _ if is_fresh => return None,
             Holding::Copy => return None,
-            Holding::Nothing if is_announcement && !scene.demo.exists() => {
+            Holding::Nothing if is_announcement && !scene.knows_all_nodes() => {
                 Status::naming_no_provider(Mark::FormerHolder)
             }
             Holding::Gone => Status::new(Mark::Lost, "now gone"),

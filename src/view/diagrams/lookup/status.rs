@@ -189,7 +189,7 @@ impl Status {
         if peer.is_client() {
             let words = match scene.state.peers.get(&peer.id) {
                 Some(known) if known.is_foreign_server => "other DHT",
-                Some(known) if known.is_server == Some(false) || scene.demo.exists() => "client",
+                Some(known) if known.is_server == Some(false) || scene.knows_all_nodes() => "client",
                 // Without the identify protocol, a client looks the same as a server of another DHT.
                 _ => "client or other DHT",
             };

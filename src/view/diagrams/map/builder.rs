@@ -49,7 +49,7 @@ impl<'a> Source<'a> {
     /// Returns the most complete view of the network.
     pub(super) fn widest(scene: &Scene<'a>) -> Self {
         match scene.state.crawls.latest.as_deref() {
-            _ if scene.demo.exists() => Self::Demo,
+            _ if scene.knows_all_nodes() => Self::Demo,
             Some(crawl) => Self::Crawl(crawl),
             None => Self::KnownPeers,
         }
@@ -372,7 +372,7 @@ impl<'a> TreeBuilder<'a> {
             Source::Crawl(_) | Source::KnownPeers | Source::None => "known",
         };
         let mut tree = self.tree;
-        let has_demo_names = scene.demo.exists() && self.added_count == 0;
+        let has_demo_names = scene.knows_all_nodes() && self.added_count == 0;
         tree.id_width = names::demo_name_width(scene).max(if has_demo_names { 0 } else { TAIL });
         tree.id_width = tree.nodes.values().map(|node| text::width(&node.name.id)).fold(tree.id_width, usize::max);
         // Make sure that level 0 exists, so that even a tree without peers has a fork to draw.

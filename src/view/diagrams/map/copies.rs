@@ -47,7 +47,7 @@ impl<'a> Copies<'a> {
         builder: &TreeBuilder,
         query: Option<&'a Query>,
     ) -> Self {
-        let Scene { state, demo, .. } = *scene;
+        let state = scene.state;
         let is_storing = query.is_some_and(|query| query.kind.stores() && query.finished.is_none());
         let Holders { evidence, own, peers, .. } = if scene.hides.holders {
             Holders::default()
@@ -60,7 +60,8 @@ impl<'a> Copies<'a> {
 
         let providers = scene.providers(target.kind, &target.key);
         let mut copies = Self { scene, target, evidence, providers, holdings, closest: Vec::new(), is_storing, query };
-        copies.closest = if demo.exists() { copies.closest_demo_nodes() } else { copies.closest_peers(builder) };
+        copies.closest =
+            if scene.knows_all_nodes() { copies.closest_demo_nodes() } else { copies.closest_peers(builder) };
         copies
     }
 
@@ -100,7 +101,7 @@ impl<'a> Copies<'a> {
     /// Returns whether the network is real, not a demo, and this node is among the k closest. On a real network, this
     /// node counts among them only if it holds the record for another node.
     fn includes_this_real_node(&self) -> bool {
-        !self.scene.demo.exists() && self.closest.contains(&self.scene.state.session.peer)
+        !self.scene.knows_all_nodes() && self.closest.contains(&self.scene.state.session.peer)
     }
 
     pub(super) fn closest(&self) -> &[PeerId] {

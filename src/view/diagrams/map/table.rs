@@ -36,8 +36,8 @@ pub(crate) fn draw_own_table(canvas: &mut Canvas, area: Rect, scene: &Scene, pan
 }
 
 pub(super) fn own_table_tree(scene: &Scene, pane: Pane) -> Tree {
-    let Scene { state, demo, ui, .. } = *scene;
-    let source = if demo.exists() { Source::Demo } else { Source::KnownPeers };
+    let Scene { state, ui, .. } = *scene;
+    let source = if scene.knows_all_nodes() { Source::Demo } else { Source::KnownPeers };
     let mut tree = own_tree(scene, source, pane);
     if pane == Pane::Buckets {
         tree.selected_level = ui.selected_bucket(state);
@@ -73,7 +73,7 @@ pub(crate) fn draw_remote_table(
     owner: &PeerId,
     buckets: &Buckets,
 ) -> Legend {
-    let source = if scene.demo.exists() { Source::Demo } else { Source::None };
+    let source = if scene.knows_all_nodes() { Source::Demo } else { Source::None };
     let center = Center::Peer(names::id(scene, owner));
     let builder = TreeBuilder::new(scene, source, center, Position::from_peer(owner), Pane::Peers);
     draw_tree(canvas, area, scene, &add_entries(scene, builder, buckets, Mark::InRemoteTable))
@@ -100,7 +100,7 @@ fn answer(scene: &Scene, tree: &Tree) -> Answer {
     if tree.hides_counts {
         return Answer::new("Each branch is one bucket of your routing table.", "");
     }
-    let others = if scene.demo.exists() { pluralize(tree.node_count(), "other node") } else { tree.scope.clone() };
+    let others = if scene.knows_all_nodes() { pluralize(tree.node_count(), "other node") } else { tree.scope.clone() };
     let headline = match scene.state.buckets.entry_count() {
         0 => "Your routing table is empty.".to_owned(),
         count if count < tree.node_count() => format!("Your routing table has {count} of the {others}."),

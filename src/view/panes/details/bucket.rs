@@ -40,7 +40,7 @@ pub(super) fn detail(scene: &Scene, cpl: u16, width: u16) -> Detail {
     page.heading("Range");
     write_range(&mut page, scene, cpl);
     detail.lines = page.lines;
-    if scene.demo.exists() {
+    if scene.knows_all_nodes() {
         detail.legend.push("°", scene.theme.quiet, "demo only");
     }
     detail
@@ -246,7 +246,7 @@ fn write_range(page: &mut PageWriter, scene: &Scene, cpl: u16) {
         page.field("distances", &format!("{}; the paper's bucket {number}", bits::format_bucket_distances(ids, cpl)));
     }
 
-    if demo.exists() {
+    if scene.knows_all_nodes() {
         let running =
             demo.running_counts_by_cpl(&state.position).find(|(other, _)| *other == cpl).map_or(0, |(_, count)| count);
         let by_design = if running > state.session.k {

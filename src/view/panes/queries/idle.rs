@@ -157,12 +157,12 @@ impl LessonFigure {
         }
         let record = ui.active_script()?.figure_record(state);
         match ui.figure(state)? {
-            Spotlight::Keyspace if demo.exists() && map::fits(area) => Some(Self::Keyspace(record?.into())),
+            Spotlight::Keyspace if scene.knows_all_nodes() && map::fits(area) => Some(Self::Keyspace(record?.into())),
             Spotlight::Xor => Some(Self::Xor),
             Spotlight::Map if map::fits(area) => Some(Self::Map),
             // Hide the bucket during a quiz, because its details would give away most answers.
             Spotlight::Bucket(cpl) if !scene.hides.details => Some(Self::Bucket(cpl)),
-            Spotlight::Copies if demo.exists() => {
+            Spotlight::Copies if scene.knows_all_nodes() => {
                 let record = record?;
                 let counts_down = record.kind == RecordKind::Value && state.session.record_ttl <= MAX_SHOWN_TTL;
                 if counts_down && !scene.hides.holders && !ui.is_in_tour() {
@@ -171,7 +171,7 @@ impl LessonFigure {
                     map::fits(area).then(|| Self::Copies(record.into()))
                 }
             }
-            Spotlight::Hops if demo.exists() => {
+            Spotlight::Hops if scene.knows_all_nodes() => {
                 hops::detail(scene, ui.followed_query(state)?, area.width).map(Self::Hops)
             }
             _ => None,

@@ -15,8 +15,8 @@ const COLUMN_GAP: usize = 2;
 
 /// Returns the shell command that would give this node its first peer.
 pub(crate) fn second_node_command(scene: &Scene) -> Option<String> {
-    let Scene { state, ui, .. } = *scene;
-    let needs_peer = state.buckets.entry_count() == 0 && !ui.is_replay() && state.session.program.is_none();
+    let state = scene.state;
+    let needs_peer = state.buckets.entry_count() == 0 && scene.takes_commands();
     if needs_peer { state.second_node_command() } else { None }
 }
 

@@ -59,7 +59,7 @@ fn divide(scene: &Scene, area: Rect, window: Rect) -> Option<Division> {
     let room = areas::usual_body_height(window).saturating_sub(FRAME_HEIGHT);
     let Some(nodes) = scene.small_network_size() else { return divide_large(scene, area, room) };
     // With a small k, the routing table stays small although the tree has more nodes.
-    let has_more_nodes = !scene.demo.exists() && scene.state.peers.server_count() >= MAX_SMALL_NETWORK;
+    let has_more_nodes = !scene.knows_all_nodes() && scene.state.peers.server_count() >= MAX_SMALL_NETWORK;
     has_more_nodes.then(|| divide_large(scene, area, room)).flatten().or_else(|| divide_small(nodes, area, room))
 }
 
@@ -116,7 +116,7 @@ fn peer_count(scene: &Scene, hops: usize) -> usize {
     let count = state.session.k.saturating_add(state.session.alpha.saturating_mul(hops));
     // Only a demo has a known size to cap the estimate with. Elsewhere, the number of known peers changes with every
     // lookup, so using it would make the layout jump.
-    if demo.exists() { count.min(demo.nodes.len()) } else { count }
+    if scene.knows_all_nodes() { count.min(demo.nodes.len()) } else { count }
 }
 
 /// Ends the lookup with `lookup_legend`, and draws the map for `query` below it. Returns the map's legend.

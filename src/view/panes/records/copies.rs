@@ -35,7 +35,7 @@ fn symbol(scene: &Scene, holding: Holding) -> (Span<'static>, &'static str) {
 
 /// Writes the known copies, and returns the legend of their glyphs.
 pub(crate) fn write(page: &mut PageWriter, scene: &Scene, record: &RecordEntry) -> Legend {
-    let Scene { state, ui, theme, now, .. } = *scene;
+    let Scene { state, theme, now, .. } = *scene;
     page.heading("Copies on other peers");
     if scene.hides.holders {
         page.note("Hidden until you answer.");
@@ -47,9 +47,8 @@ pub(crate) fn write(page: &mut PageWriter, scene: &Scene, record: &RecordEntry) 
     match holders.evidence {
         Evidence::None => {
             let kind = if record.identity.provider().is_some() { RecordKind::Provider } else { RecordKind::Value };
-            let can_check = !ui.is_replay() && !scene.hides.controls && state.session.program.is_none();
             let mut note = Prose::new("Not checked.");
-            if can_check {
+            if scene.suggests_commands() {
                 note = note.text(" Type ").command(&state.copies_command(kind, key)).text(" to check.");
             }
             page.advice(scene, &note);
@@ -105,7 +104,7 @@ fn listed_peers(scene: &Scene, record: &RecordEntry, holders: &Holders) -> Vec<P
     let present = table.filter(|id| state.peers.get(id).is_none_or(|peer| !peer.is_gone()));
     let mut peers: Vec<PeerId> = holders.peers.keys().copied().chain(present).collect();
     // As on the tree, a peer counts before it is identified and enters the table. A demo knows its holders anyway.
-    if !scene.demo.exists() {
+    if !scene.knows_all_nodes() {
         peers.extend(state.peers.filter_candidates().filter(|peer| peer.can_store()).map(|peer| peer.id));
     }
     peers.sort_by_cached_key(|peer| state.peers.position(peer).distance(&position));

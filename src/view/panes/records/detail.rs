@@ -167,7 +167,7 @@ fn write_facts(page: &mut PageWriter, scene: &Scene, record: &RecordEntry) {
     page.optional_field("sender", record.sender().map(|peer| names::short(scene, &peer)));
 
     let resend = match state.records.schedule.next_resend(record, &state.session, now) {
-        NextResend::At(_) if state.session.program.is_some() => "time not known".to_owned(),
+        NextResend::At(_) if !scene.knows_settings() => "time not known".to_owned(),
         NextResend::At(at) => format!("in about {}", format_remaining(at.since(now))),
         NextResend::Unknown => "time not known".to_owned(),
         NextResend::Never => "not by this node".to_owned(),

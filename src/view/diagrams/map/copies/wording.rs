@@ -36,7 +36,7 @@ impl Copies<'_> {
     /// Returns the word that qualifies "closest", if one is needed. `closer_faults` has the fault of each demo node
     /// that is close enough to be among the k closest, but is excluded as faulty.
     fn qualifier(&self, closer_faults: &[Mark]) -> Option<Qualifier> {
-        if !self.scene.demo.exists() {
+        if !self.scene.knows_all_nodes() {
             Some(Qualifier::Known)
         } else if closer_faults.iter().any(|fault| matches!(fault, Mark::Sybil | Mark::Liar)) {
             Some(Qualifier::Honest)
@@ -149,10 +149,10 @@ impl Copies<'_> {
 
     /// Returns whether every known peer that could hold the record is among the closest, so that the word says nothing.
     fn spans_all_peers(&self) -> bool {
-        let Scene { state, demo, .. } = *self.scene;
+        let state = self.scene.state;
         let mut servers = state.peers.iter().filter(|peer| peer.can_store());
         let is_known = |peer: &PeerId| *peer == state.session.peer || state.peers.get(peer).is_some();
-        !demo.exists()
+        !self.scene.knows_all_nodes()
             && state.crawls.latest.is_none()
             && self.closest.iter().all(is_known)
             && servers.all(|peer| self.closest.contains(&peer.id))
@@ -186,7 +186,7 @@ impl Copies<'_> {
     /// Returns a sentence such as "Its 4 closest nodes point to it, as does 1 other."
     fn describe_close_pointers(&self, pointee: &str, closer_faults: &[Mark]) -> String {
         let held = self.count_closest(|peer| self.has_copy(peer));
-        let closest = if held > 1 && held == self.closest.len() && self.scene.demo.exists() {
+        let closest = if held > 1 && held == self.closest.len() && self.scene.knows_all_nodes() {
             format!("Its {held} {} nodes", format_closest(self.qualifier(closer_faults)))
         } else {
             let comma = if self.includes_this_real_node() && self.has_own_copy() { "," } else { "" };
@@ -307,11 +307,10 @@ impl Copies<'_> {
         if self.spans_all_peers() {
             return self.describe_known_holders();
         }
-        let demo = self.scene.demo;
         let total = self.closest.len();
         let held = self.count_closest(|peer| self.has_copy(peer));
         let is_short = self.is_expected() && self.closest.iter().all(|peer| self.is_checked(peer));
-        let are_peers = !demo.exists() && !self.includes_this_real_node();
+        let are_peers = !self.scene.knows_all_nodes() && !self.includes_this_real_node();
         let noun =
             format!("{} {}", format_closest(self.qualifier(closer_faults)), if are_peers { "peer" } else { "node" });
         let phrase = match held {
