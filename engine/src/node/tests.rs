@@ -113,3 +113,16 @@ async fn rejoin_is_put_off_until_a_minute_after_the_last() {
     tokio::time::advance(Duration::from_secs(60)).await;
     assert_eq!(started_bootstraps(&mut node), 0);
 }
+
+#[tokio::test]
+async fn new_observer_gets_peers_and_quorum_before_the_counters_and_settings_after() {
+    let mut node = node_with_full_buckets(Policy::REGULAR).await;
+    node.ctx.config.name = Some("alice".to_owned());
+    node.queries.quorum = Quorum::All;
+
+    let (event_tx, events) = std::sync::mpsc::channel();
+    node.attach_observer(Box::new(move |event: Event| event_tx.send(event).expect("the receiver is alive")));
+    let expected =
+        ["session", "quorum_changed", "listening", "peer_discovered", "routing_table", "requests", "named", "resumed"];
+    assert_eq!(crate::testing::event_names(events.try_iter()), expected);
+}

@@ -178,9 +178,46 @@ mod tests {
 
     use super::*;
     use crate::{
-        dht::{Bucket, Entry, PeerId, Position, SessionInfo},
+        dht::{Bucket, Cause, Entry, Key, Kind, PeerId, Position, QueryId, SessionInfo, Via},
         event::CrawlPlan,
+        testing::event_names,
     };
+
+    #[test]
+    fn settings_and_peers_precede_the_counters_and_queries_follow() {
+        let mut state = State::new(SessionInfo::new(PeerId::random()));
+        let key = Key::new("a");
+        for event in [
+            Event::Paused,
+            NodeEvent::QueryStarted {
+                query: QueryId(1),
+                kind: Kind::Get,
+                key: key.clone(),
+                cause: Cause::Automatic,
+                known: Vec::new(),
+            }
+            .into(),
+            NodeEvent::RecordStored(Box::new(StoredRecord::new(key, 1))).into(),
+            NodeEvent::PeerDiscovered { peer: PeerId::random(), via: Via::Kad, addresses: Vec::new() }.into(),
+            Event::QuorumChanged { quorum: Quorum::All },
+            Event::Named { name: "alice".to_owned() },
+        ] {
+            state.apply(&event, Timestamp(0));
+        }
+
+        let expected = [
+            "session",
+            "named",
+            "quorum_changed",
+            "peer_discovered",
+            "routing_table",
+            "record_stored",
+            "requests",
+            "query_started",
+            "paused",
+        ];
+        assert_eq!(event_names(to_events(&state, Timestamp(0))), expected);
+    }
 
     #[test]
     fn snapshot_says_that_there_was_a_crawl() {
