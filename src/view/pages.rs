@@ -50,9 +50,12 @@ pub(super) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene, page: &Page) 
         Page::Records(peer) => match peer::state_of(scene, peer) {
             Some(state) => return records::draw_node_store(canvas, inside, &Scene { state, ..*scene }),
             None if scene.demo.index_of(peer).is_none() => {
-                let advice =
-                    Prose::new("Only the records of a demo node can be listed. To check one key on this peer, type ");
-                writer.advice(scene, &advice.command(&format!("ask {} KEY", names::id(scene, peer))).text("."));
+                let mut advice = Prose::new("Only the records of a demo node can be listed.");
+                if scene.suggests_commands() {
+                    let command = format!("ask {} KEY", names::id(scene, peer));
+                    advice = advice.text(" To check one key on this peer, type ").command(&command).text(".");
+                }
+                writer.advice(scene, &advice);
             }
             None if scene.ui.is_replay() => {
                 writer.paragraph("A recording contains only the store of the selected node.");

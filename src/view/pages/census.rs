@@ -52,7 +52,8 @@ fn write_summary(page: &mut PageWriter, scene: &Scene, report: &CensusReport) {
         None => page.field("peers", &format_crawl_progress(report.crawl, scene.now)),
     }
     page.optional_field("", report.caveat);
-    page.field("tables", report.tables.as_deref().unwrap_or("not read; use `crawl --tables`"));
+    let not_read = format!("not read{}", scene.command_hint("; use `crawl --tables`"));
+    page.field("tables", report.tables.as_ref().unwrap_or(&not_read));
 }
 
 /// Writes why peers were not reached, or did not answer.

@@ -79,7 +79,7 @@ pub(crate) fn write(page: &mut PageWriter, scene: &Scene, key: &Key, kind: Recor
     if !scene.hides.controls {
         page.row(Row::Query(last.query), vec![Line::raw("  Open the lookup that found these peers (Enter)")]);
     }
-    if rounds.summaries.len() == 1 && !scene.ui.is_replay() && !scene.hides.controls {
+    if rounds.summaries.len() == 1 && scene.suggests_commands() {
         let command = scene.state.copies_command(kind, key);
         page.paragraph(&format!("Use `{command} --every 30s` to repeat this check, and `copies off` to stop."));
     }

@@ -92,7 +92,7 @@ fn write_actions(page: &mut PageWriter, scene: &Scene, id: PeerId) {
     }
     if id == state.session.peer {
         page.paragraph("This is the selected node: your commands run on it.");
-    } else if !actions.is_empty() && !ui.is_replay() && !scene.hides.controls {
+    } else if scene.suggests_commands() {
         page.line(Line::styled(
             format!("  To query it for a key, type `ask {} KEY`.", names::id(scene, &id)),
             theme.quiet,
@@ -234,8 +234,8 @@ fn write_direct_queries(page: &mut PageWriter, scene: &Scene, peer: &PeerId) {
         results.push(("ask", *time, Message::from(report)));
     }
 
-    // An empty section suggests commands. Omit it for a program that uses `kadscope-tap`, which takes no commands.
-    if results.is_empty() && state.session.program.is_some() {
+    // An empty section has nothing but a suggestion.
+    if results.is_empty() && !scene.suggests_commands() {
         return;
     }
     page.heading("Direct queries");

@@ -40,12 +40,12 @@ pub(crate) fn write(page: &mut PageWriter, scene: &Scene, owner: &PeerId) {
     let read = scene.state.remote_tables.get(owner);
     if let Some((at, reason)) = scene.state.remote_tables.failed_read(owner) {
         let when = scene.format_when(*at);
-        let name = names::id(scene, owner);
+        let retry = scene.command_hint(format!(" Run `table {}` to try again.", names::id(scene, owner)));
         page.paragraph(&match read.map(|read| scene.format_time(read.read_at)) {
             Some(before) => {
                 format!("Could not refresh the table {when}: {reason}. Showing the table as of {before}.")
             }
-            None => format!("Could not read the table {when}: {reason}. Run `table {name}` to try again."),
+            None => format!("Could not read the table {when}: {reason}.{retry}"),
         });
         page.blank_line();
     }

@@ -271,7 +271,8 @@ fn table_problem(scene: &Scene) -> Option<Prose> {
         let peer = names::full(scene, &state.rejected_by()?);
         return Some(
             Prose::plain(&peer)
-                .markup(" will not add this node until this node knows another peer. Use `dial` to add a peer."),
+                .text(" will not add this node until this node knows another peer.")
+                .markup(scene.command_hint(" Use `dial` to add a peer.")),
         );
     }
     if let Some(reason) = state.explain_empty_program_table() {
@@ -323,8 +324,8 @@ fn draw_members(canvas: &mut Canvas, area: Rect, scene: &Scene, cpl: u16) -> Ove
     let (summary, list) = split_top(area, 1);
     canvas.render_widget(summary_line(scene, cpl, area.width), padded(summary));
     if state.buckets.get(cpl).is_none() {
-        let message = "No known peer has this prefix. A lookup or `bootstrap` may find such peers.";
-        Prose::new(message).draw(canvas, list, scene, theme.quiet);
+        let advice = scene.command_hint(" A lookup or `bootstrap` may find such peers.");
+        Prose::new("No known peer has this prefix.").markup(advice).draw(canvas, list, scene, theme.quiet);
         return Overflow::default();
     }
 

@@ -14,6 +14,11 @@ impl Scene<'_> {
         self.takes_commands() && !self.hides.controls
     }
 
+    /// Returns `advice`, which suggests a command, or an empty text if no command may be suggested.
+    pub(in crate::view) fn command_hint<T: Default>(&self, advice: T) -> T {
+        if self.suggests_commands() { advice } else { T::default() }
+    }
+
     /// Returns whether `put` is a good first command. A client is usually there to look at somebody else's network.
     pub(in crate::view) fn suggests_put(&self) -> bool {
         self.state.session.mode == Mode::Server && !self.state.stores_only_signed_values

@@ -434,7 +434,7 @@ fn is_left_out_as_provider(scene: &Scene, query: &Query) -> bool {
 fn explain_own_provider_record(scene: &Scene) -> &'static str {
     if !scene.demo.exists() {
         "Peers may leave out the provider that is asking, so ask from another node."
-    } else if scene.ui.is_replay() {
+    } else if !scene.suggests_commands() {
         "Peers do not name you to yourself."
     } else {
         "Peers do not name you to yourself. To see their records, type `be far:1` and ask again."

@@ -65,7 +65,7 @@ fn draw_known_peers(canvas: &mut Canvas, area: Rect, scene: &Scene) {
         return;
     }
     let mut legend = map::draw_network(canvas, padded(inside), scene);
-    if scene.takes_commands() && !state.peers.is_empty() {
+    if scene.suggests_commands() && !state.peers.is_empty() {
         legend.push_either("crawl", theme.accent, ["finds the rest of the network", "finds more"]);
     }
     frame::draw_legend(canvas, area, scene, &legend, Overflow::default());

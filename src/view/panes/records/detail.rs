@@ -140,7 +140,8 @@ pub(crate) fn write_value(page: &mut PageWriter, scene: &Scene, record: &RecordE
     page.heading(&format!("Value, {}", pluralize(record.size, "byte")));
     let Some(value) = record.value.as_deref() else {
         let reason = if record.size > MAX_SHOWN { "is too large to be shown here" } else { "was not reported" };
-        return page.advice(scene, &Prose::new("This value ").text(reason).markup(". Use `get` to fetch it."));
+        let advice = scene.command_hint(" Use `get` to fetch it.");
+        return page.advice(scene, &Prose::new("This value ").text(reason).text(".").markup(advice));
     };
 
     if let Some(signed) = SignedValue::decode(&record.identity.key, value) {

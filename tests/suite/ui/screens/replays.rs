@@ -181,3 +181,13 @@ fn markup_of_a_caption_is_rendered_live_and_in_a_replay() {
         assert_eq!(italic.map(Cell::symbol).collect::<String>(), "All");
     }
 }
+
+#[test]
+fn replay_suggests_no_command_that_it_would_refuse() {
+    let live = panes::lan(1..=3);
+    for page in [Page::Peer(id(1)), Page::Records(id(1))] {
+        let world = live.clone().with_page(page);
+        assert_shows(&world.screen(120, 60), "ask");
+        assert_hides(&world.in_replay().screen(120, 60), "ask");
+    }
+}
