@@ -9,12 +9,18 @@ use crate::{
         Direction, Failure, Multiaddr, NodeEvent, RecordOrigin, SessionInfo, StoredProvider, StoredRecord, Timestamp,
         agent::with_name,
     },
-    event::{Event, Quorum, RemoteTable},
+    event::{Event, Quorum, RemoteTable, Snapshot},
     state::{Lookup, Peer, PeerStatus, Query, State, records::RecordEntry},
 };
 
 /// Returns the events that rebuild `state`.
 pub(super) fn to_events(state: &State, now: Timestamp) -> Vec<Event> {
+    Snapshot { before: lasting_events(state, now), counters: state.requests.snapshot(now), after: query_events(state) }
+        .into_events()
+}
+
+/// Returns the events for the session, and for the peers, tables and records.
+fn lasting_events(state: &State, now: Timestamp) -> Vec<Event> {
     let uptime = now.since(state.records.schedule.started_at);
     let session = SessionInfo { up: Some(uptime), ..state.session.clone() };
     let mut events = vec![Event::Node(NodeEvent::Session(session))];
@@ -46,10 +52,12 @@ pub(super) fn to_events(state: &State, now: Timestamp) -> Vec<Event> {
     for record in state.unsent_records.iter() {
         events.push(Event::RecordUnsent { key: record.key.clone(), kind: record.kind, query: None });
     }
-    // This ends the snapshot, so all peers, buckets and records must precede it.
-    events.push(Event::Node(NodeEvent::Requests(Box::new(state.requests.snapshot(now)))));
+    events
+}
 
-    events.extend(state.queries.running().map(query_started_event).map(Event::Node));
+/// Returns the events for the running queries, and for a pause.
+fn query_events(state: &State) -> Vec<Event> {
+    let mut events: Vec<Event> = state.queries.running().map(query_started_event).map(Event::Node).collect();
     if let Some(step) = state.paused {
         events.push(Event::Paused);
         if step > 0 {
