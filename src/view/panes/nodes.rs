@@ -292,39 +292,56 @@ fn draw_table(canvas: &mut Canvas, area: Rect, scene: &Scene, node_list: &NodeLi
         .with(Column::text("node").sorts(*sort, NodeColumn::Node).width(name_width), |index, _| {
             demo.shown_node_name(*index)
         })
-        .with(Column::text("marks").title("").width(3), |index, _| if is_this_node(index) { "you" } else { "" })
-        .with(Column::text("ID").width(TAIL), |index, _| Line::styled(short_id(&node(index).peer), theme.quiet))
-        .with(Column::text("state").sorts(*sort, NodeColumn::Status).width(9), |index, _| status(scene, node(index)))
-        .with(Column::number("side").only_if(demo.conditions.partition_count > 0), |index, _| {
+        .with(
+            Column::text("marks").expendability(2).title("").width(3),
+            |index, _| if is_this_node(index) { "you" } else { "" },
+        )
+        .with(Column::text("ID").expendability(7).width(TAIL), |index, _| {
+            Line::styled(short_id(&node(index).peer), theme.quiet)
+        })
+        .with(Column::text("state").expendability(1).sorts(*sort, NodeColumn::Status).width(9), |index, _| {
+            status(scene, node(index))
+        })
+        .with(Column::number("side").expendability(4).only_if(demo.conditions.partition_count > 0), |index, _| {
             Line::styled((node(index).partition + 1).to_string(), theme.active)
         })
-        .with(Column::number("shared").sorts(*sort, NodeColumn::Distance).width(7), |index, _| {
+        .with(Column::number("shared").expendability(5).sorts(*sort, NodeColumn::Distance).width(7), |index, _| {
             node(index).position.common_prefix(origin).to_string()
         })
-        .with(Column::number("rank"), |index, _| rank(&closest, index))
+        .with(Column::number("rank").expendability(6), |index, _| rank(&closest, index))
         .with(
             Column::text("key")
+                .expendability(3)
                 .sorts(*sort, NodeColumn::Holder)
                 .width(holding_width)
                 .up_to(max_holding_width)
                 .only_if(shows_holders),
             holding,
         )
-        .with(Column::number("table").sorts(*sort, NodeColumn::TableSize).width(6).only_if(shows_stats), |index, _| {
-            if_running(index, node(index).table_size)
-        })
         .with(
-            Column::number("conns").sorts(*sort, NodeColumn::Connections).width(6).only_if(shows_stats),
+            Column::number("table").expendability(8).sorts(*sort, NodeColumn::TableSize).width(6).only_if(shows_stats),
+            |index, _| if_running(index, node(index).table_size),
+        )
+        .with(
+            Column::number("conns")
+                .expendability(10)
+                .sorts(*sort, NodeColumn::Connections)
+                .width(6)
+                .only_if(shows_stats),
             |index, _| if_running(index, node(index).connection_count),
         )
-        .with(Column::number("keys").sorts(*sort, NodeColumn::Keys).width(5).only_if(shows_stats), |index, _| {
-            if_running(index, node(index).record_count)
-        })
         .with(
-            Column::number("served").sorts(*sort, NodeColumn::RequestsServed).width(7).only_if(shows_stats),
+            Column::number("keys").expendability(9).sorts(*sort, NodeColumn::Keys).width(5).only_if(shows_stats),
+            |index, _| if_running(index, node(index).record_count),
+        )
+        .with(
+            Column::number("served")
+                .expendability(11)
+                .sorts(*sort, NodeColumn::RequestsServed)
+                .width(7)
+                .only_if(shows_stats),
             |index, _| node(index).requests_served.to_string(),
         )
-        .hide_first(&["served", "conns", "keys", "table", "ID", "rank", "shared", "side", "key", "marks", "state"])
         .draw(canvas, area, scene, Pane::Nodes, rows);
 }
 

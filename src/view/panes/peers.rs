@@ -59,12 +59,6 @@ const BUCKET_WIDTH: usize = "pending".len();
 
 /// How readily a narrow title drops the count of connected peers. See [`Part::expendability`].
 const CONNECTED_EXPENDABILITY: u8 = 3;
-const HIDDEN_FIRST: &[&str] =
-    &["chart", "TTL", "mDNS", "agent", "since", "seen", "bucket", "found by", "ping", "address"];
-/// The order in which a narrow table drops its columns in a demo. `agent` and `found by` go earlier than usual, because
-/// they are the same for all demo nodes.
-const HIDDEN_FIRST_IN_DEMO: &[&str] =
-    &["since", "agent", "chart", "TTL", "mDNS", "found by", "ID", "seen", "ping", "bucket", "address", "hash"];
 
 /// Returns how many rows the pane could fill.
 pub(crate) fn preferred_rows(scene: &Scene) -> u16 {
@@ -312,6 +306,8 @@ pub(crate) fn draw_table(canvas: &mut Canvas, area: Rect, scene: &Scene, pane: P
     let sort = if pane == Pane::Peers { ui.orders().peers } else { Sort::default() };
     let status_title = status_title(is_detailed, sort.is_ascending(PeerColumn::Status));
     let distance_width = demo.ids.map_or(0, |ids| usize::from(ids.bits()) + " = 255".len());
+    // `agent` and `found by` are hidden early in a demo, because they are the same for all of its nodes.
+    let real_or_demo = |real: u8, demo: u8| if is_demo { demo } else { real };
     let (id_column, name_column) = match claimed_width {
         0 => (Column::text("peer").sorts(sort, PeerColumn::Name), Column::text("name")),
         _ => (Column::text("peer"), Column::text("name").sorts(sort, PeerColumn::Name)),
@@ -328,27 +324,41 @@ pub(crate) fn draw_table(canvas: &mut Canvas, area: Rect, scene: &Scene, pane: P
             Line::styled(names::id(scene, &row.id), style)
         })
         .with(name_column.width(claimed_width).only_if(claimed_width > 0), |row, _| row.peer?.name.clone())
-        .with(Column::text("ID").width(TAIL).up_to(TAIL + 1).only_if(is_demo && is_detailed), |row, _| {
-            quiet(short_id(&row.id))
-        })
+        .with(
+            Column::text("ID").expendability(6).width(TAIL).up_to(TAIL + 1).only_if(is_demo && is_detailed),
+            |row, _| quiet(short_id(&row.id)),
+        )
         .with(Column::text("distance").width(distance_width).only_if(demo.ids.is_some()), |row, _| {
             demo.ids.map(|ids| bits::format_distance(ids, &state.peers.position(&row.id), &state.position))
         })
         .with(
-            Column::text("hash").width(9).up_to(max_hash_width).only_if(is_demo && demo.ids.is_none()),
+            Column::text("hash").expendability(1).width(9).up_to(max_hash_width).only_if(is_demo && demo.ids.is_none()),
             |row, width| {
                 let bit_count = to_u16((width + 1) / HASH_GROUP_WIDTH * 4);
                 Line::from(bits::with_shared_prefix(theme, &state.peers.position(&row.id), row.cpl, bit_count))
             },
         )
-        .with(Column::text("found by").width(9).up_to(10).only_if(!is_demo || is_detailed), |row, _| {
-            row.peer.map(|peer| Line::styled(found_by(peer, demo), theme.quiet))
-        })
-        .with(Column::text("address").width(address_width).up_to(max_address_width).only_if(has_addresses), |row, _| {
-            row.peer.map(|peer| if is_detailed { full_address(scene, peer) } else { short_address(scene, peer) })
-        })
+        .with(
+            Column::text("found by")
+                .expendability(real_or_demo(3, 7))
+                .width(9)
+                .up_to(10)
+                .only_if(!is_demo || is_detailed),
+            |row, _| row.peer.map(|peer| Line::styled(found_by(peer, demo), theme.quiet)),
+        )
+        .with(
+            Column::text("address")
+                .expendability(real_or_demo(1, 2))
+                .width(address_width)
+                .up_to(max_address_width)
+                .only_if(has_addresses),
+            |row, _| {
+                row.peer.map(|peer| if is_detailed { full_address(scene, peer) } else { short_address(scene, peer) })
+            },
+        )
         .with(
             Column::number("bucket")
+                .expendability(real_or_demo(4, 3))
                 .sorts(sort, PeerColumn::Bucket)
                 .width(BUCKET_WIDTH)
                 .up_to(max_bucket_width)
@@ -357,32 +367,41 @@ pub(crate) fn draw_table(canvas: &mut Canvas, area: Rect, scene: &Scene, pane: P
         )
         .with(
             Column::number("ping")
+                .expendability(real_or_demo(2, 4))
                 .sorts(sort, PeerColumn::Ping)
                 .width(min_ping_width)
                 .up_to(7)
                 .pinned_if(sort.column == PeerColumn::Ping),
             |row, _| row.peer.and_then(Peer::current_rtt).map(|rtt| quiet(text::format_short_duration(rtt))),
         )
-        .with(Column::number("seen").width(6).only_if(is_detailed), |row, _| {
+        .with(Column::number("seen").expendability(real_or_demo(5, 5)).width(6).only_if(is_detailed), |row, _| {
             row.peer.and_then(|peer| peer.last_seen).map(age)
         })
-        .with(Column::number("mDNS").width(6).only_if(has_announcements), |row, _| {
+        .with(Column::number("mDNS").expendability(real_or_demo(8, 8)).width(6).only_if(has_announcements), |row, _| {
             announcement(row).map(|received| age(received.received_at))
         })
-        .with(Column::number("TTL").width(6).only_if(has_announcements), |row, _| {
+        .with(Column::number("TTL").expendability(real_or_demo(9, 9)).width(6).only_if(has_announcements), |row, _| {
             announcement(row).map(|received| peer_status::format_time_left(scene, received))
         })
-        .with(Column::text("chart").title("ping, last minute").width(chart_width).only_if(has_charts), |row, _| {
-            pulse::ping_chart(scene, row.peer?, PING_CHART_WIDTH)
-        })
         .with(
-            Column::text("agent").width(12).up_to(agent_width).only_if(is_detailed && !scene.hides.technical_data),
+            Column::text("chart")
+                .expendability(real_or_demo(10, 10))
+                .title("ping, last minute")
+                .width(chart_width)
+                .only_if(has_charts),
+            |row, _| pulse::ping_chart(scene, row.peer?, PING_CHART_WIDTH),
+        )
+        .with(
+            Column::text("agent")
+                .expendability(real_or_demo(6, 11))
+                .width(12)
+                .up_to(agent_width)
+                .only_if(is_detailed && !scene.hides.technical_data),
             |row, _| row.peer.map(|peer| agent(scene, peer)),
         )
-        .with(Column::number("since").width(6).only_if(is_detailed), |row, _| {
+        .with(Column::number("since").expendability(real_or_demo(7, 12)).width(6).only_if(is_detailed), |row, _| {
             row.peer.map(|peer| age(peer.discovered_at))
         })
-        .hide_first(if is_demo { HIDDEN_FIRST_IN_DEMO } else { HIDDEN_FIRST })
         .draw(canvas, area, scene, pane, rows);
 }
 

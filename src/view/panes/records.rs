@@ -177,39 +177,49 @@ fn draw_rows(canvas: &mut Canvas, area: Rect, scene: &Scene, rows: Vec<(Row, &Re
         .with(Column::text("key").sorts(sort, RecordColumn::Key).width(10).up_to(max_key_width), |record, _| {
             KeyText(scene.state.key_label(&record.identity.key))
         })
-        .with(Column::text("value or provider").fill(), |record, width| format_content(scene, record, width))
+        .with(Column::text("value or provider").expendability(2).fill(), |record, width| {
+            format_content(scene, record, width)
+        })
         .with(
             Column::number("size")
+                .expendability(5)
                 .sorts(sort, RecordColumn::Size)
                 .width(7)
                 .pinned_if(sort.column == RecordColumn::Size),
             |record, _| record.identity.provider().is_none().then(|| format!("{} B", record.size)),
         )
-        .with(Column::text("origin").width(18 + claims_width).up_to(22 + claims_width), |record, width| {
-            let origin = if let Some(replacement) = &record.replacement {
-                Span::styled(format!("replaced by {}", short_name(replacement.publisher)), scene.theme.active)
-            } else {
-                let origin = format_record_origin(record.origin(), record.sender().map(short_name).as_deref());
-                Span::styled(origin, record_style(scene, record))
-            };
-            line::truncate(origin.into(), width)
-        })
-        .with(Column::text("publisher").width(10).up_to(12 + claims_width).only_if(!has_detail), |record, width| {
-            record.publisher.map(|peer| Label::short(scene, &peer).fit(width))
-        })
-        .with(Column::text("TTL left").up_to(12), |record, width| ttl_bar(scene, record, width))
         .with(
-            Column::number("expires").sorts(sort, RecordColumn::Expiry).width(expiry_width).up_to(max_expiry_width),
+            Column::text("origin").expendability(3).width(18 + claims_width).up_to(22 + claims_width),
+            |record, width| {
+                let origin = if let Some(replacement) = &record.replacement {
+                    Span::styled(format!("replaced by {}", short_name(replacement.publisher)), scene.theme.active)
+                } else {
+                    let origin = format_record_origin(record.origin(), record.sender().map(short_name).as_deref());
+                    Span::styled(origin, record_style(scene, record))
+                };
+                line::truncate(origin.into(), width)
+            },
+        )
+        .with(
+            Column::text("publisher").expendability(6).width(10).up_to(12 + claims_width).only_if(!has_detail),
+            |record, width| record.publisher.map(|peer| Label::short(scene, &peer).fit(width)),
+        )
+        .with(Column::text("TTL left").expendability(4).up_to(12), |record, width| ttl_bar(scene, record, width))
+        .with(
+            Column::number("expires")
+                .expendability(1)
+                .sorts(sort, RecordColumn::Expiry)
+                .width(expiry_width)
+                .up_to(max_expiry_width),
             |record, width| format_expiry(scene, record, width),
         )
-        .with(Column::number("republish").width(9), |record, _| {
+        .with(Column::number("republish").expendability(7).width(9), |record, _| {
             match state.records.schedule.next_resend(record, &state.session, now) {
                 NextResend::At(at) => format!("~{}", format_remaining(at.since(now))),
                 NextResend::Unknown => "not known".to_owned(),
                 NextResend::Never => "–".to_owned(),
             }
         })
-        .hide_first(&["republish", "publisher", "size", "TTL left", "origin", "value or provider", "expires"])
         .draw(canvas, area, scene, Pane::Records, rows);
 }
 

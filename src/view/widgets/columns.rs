@@ -23,7 +23,7 @@ const POINTER: &str = "›";
 
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(crate) struct Column {
-    /// Identifies the column in calls such as [`Columns::hide_first`]. It is also the default title.
+    /// Identifies the column in [`Columns::width`]. It is also the default title.
     name: &'static str,
     title: Cow<'static, str>,
     /// The column is hidden if less than this width is available.
@@ -31,8 +31,7 @@ pub(crate) struct Column {
     max_width: u16,
     is_shown: bool,
     is_pinned: bool,
-    /// The column with the highest number is hidden first.
-    expendability: usize,
+    expendability: u8,
     alignment: Alignment,
 }
 
@@ -82,7 +81,13 @@ impl Column {
         Self { is_shown, ..self }
     }
 
-    /// Exempts the column from [`Columns::hide_first`].
+    /// Sets how readily the column is hidden in a narrow table. The highest number goes first, and among equals the
+    /// rightmost column. The default is 0.
+    pub(crate) fn expendability(self, expendability: u8) -> Self {
+        Self { expendability, ..self }
+    }
+
+    /// Keeps the column as if its expendability were 0.
     pub(crate) fn pinned_if(self, is_pinned: bool) -> Self {
         Self { is_pinned, ..self }
     }
@@ -100,7 +105,7 @@ pub(crate) fn sorted_title<C: SortColumn>(sort: Sort<C>, column: C, title: &str)
 fn fit(columns: &[Column], total_width: u16) -> Vec<u16> {
     let mut by_importance: Vec<usize> =
         (0..columns.len()).filter(|&index| columns[index].is_shown && columns[index].max_width > 0).collect();
-    by_importance.sort_by_key(|&index| columns[index].expendability);
+    by_importance.sort_by_key(|&index| if columns[index].is_pinned { 0 } else { columns[index].expendability });
 
     let mut widths = vec![0; columns.len()];
     // Every column is counted with a gap after it, but the last column needs none.
@@ -231,18 +236,6 @@ impl<'a, T> Columns<'a, T> {
         self
     }
 
-    /// Sets the order in which columns are hidden when the table is too narrow, starting with the first of `names`.
-    /// Columns that are not listed are hidden after these, from right to left.
-    pub(crate) fn hide_first(mut self, names: &[&str]) -> Self {
-        for (name, expendability) in names.iter().rev().zip(1..) {
-            let column = self.specs.iter_mut().find(|column| column.name == *name).expect("the table has this column");
-            if !column.is_pinned {
-                column.expendability = expendability;
-            }
-        }
-        self
-    }
-
     /// Returns the width that the column `name` gets when the table is drawn in `area`, or 0 if it is hidden.
     pub(crate) fn width(&self, name: &str, area: Rect) -> usize {
         let mut placements = place(&self.specs, area.width.saturating_sub(2)).into_iter();
@@ -350,10 +343,9 @@ mod tests {
 
     fn columns() -> Vec<Column> {
         Columns::<()>::new()
-            .with(Column::text("status").width(9), |(), _| "")
+            .with(Column::text("status").expendability(1).width(9), |(), _| "")
             .with(Column::text("peer").width(6).up_to(10), |(), _| "")
-            .with(Column::text("agent").width(8).fill(), |(), _| "")
-            .hide_first(&["agent", "status"])
+            .with(Column::text("agent").expendability(2).width(8).fill(), |(), _| "")
             .specs
     }
 

@@ -33,7 +33,7 @@ pub(crate) fn columns<'a>(scene: &'a Scene<'a>, peer_names: PeerNames) -> Column
     let theme = scene.theme;
     let max_peer_width = TAIL + 1 + names::claims_width(scene);
     Columns::<ListedRequest>::new()
-        .with(Column::text("when").width(11), move |request, _| {
+        .with(Column::text("when").expendability(4).width(11), move |request, _| {
             Line::styled(text::format_ago(request.at(), scene.now), theme.quiet)
         })
         .with(Column::text("direction").title("").width(1), move |request, _| match request {
@@ -44,20 +44,19 @@ pub(crate) fn columns<'a>(scene: &'a Scene<'a>, peer_names: PeerNames) -> Column
             Column::text("peer").width(TAIL).up_to(max_peer_width).only_if(peer_names == PeerNames::Shown),
             |request, width| Label::short(scene, request.peer()).fit(width),
         )
-        .with(Column::text("type").width(13).up_to(14), |request, _| request.kind().word())
-        .with(Column::text("key").width(PEER_PREFIX.len() + TAIL).up_to(24), |request, width| {
+        .with(Column::text("type").expendability(1).width(13).up_to(14), |request, _| request.kind().word())
+        .with(Column::text("key").expendability(3).width(PEER_PREFIX.len() + TAIL).up_to(24), |request, width| {
             request.key(scene.state).map(|key| KeyText(format_key(scene, key, width)))
         })
-        .with(Column::text("result").width(13).fill(), |request, width| {
+        .with(Column::text("result").expendability(2).width(13).fill(), |request, width| {
             super::line::truncate(result(scene, *request).into(), width)
         })
-        .with(Column::number("response"), move |request, _| match request {
+        .with(Column::number("response").expendability(5), move |request, _| match request {
             ListedRequest::Out(SentRequest { status: SentStatus::Responded { response_time, .. }, .. }) => {
                 Some(Line::styled(text::format_short_duration(*response_time), theme.quiet))
             }
             _ => None,
         })
-        .hide_first(&["response", "when", "key", "result", "type"])
 }
 
 /// Formats the key of a request. A key that is the ID of a known peer is shown by name, as in `peer n7`.

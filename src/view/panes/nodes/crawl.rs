@@ -97,25 +97,32 @@ fn draw_list(canvas: &mut Canvas, area: Rect, scene: &Scene, crawl: &Crawl, craw
             Column::text("peer").width(name_width).up_to(name_width + names::claims_width(scene)),
             |crawled, width| Label::full_unmarked(scene, &crawled.peer).fit(width),
         )
-        .with(Column::text("reached").sorts(sort, CrawlColumn::Reachability).width(13), |crawled, _| {
-            reach_label(scene, crawl, crawled)
-        })
-        .with(Column::number("shared").sorts(sort, CrawlColumn::Distance).width(7), |crawled, _| {
+        .with(
+            Column::text("reached").expendability(1).sorts(sort, CrawlColumn::Reachability).width(13),
+            |crawled, _| reach_label(scene, crawl, crawled),
+        )
+        .with(Column::number("shared").expendability(3).sorts(sort, CrawlColumn::Distance).width(7), |crawled, _| {
             crawled.position.common_prefix(&crawl_list.origin).to_string()
         })
-        .with(Column::number("rank"), |crawled, _| rank(&closest, &crawled.peer))
+        .with(Column::number("rank").expendability(6), |crawled, _| rank(&closest, &crawled.peer))
         .with(
-            Column::number("table").sorts(sort, CrawlColumn::TableSize).width(7).only_if(crawl.plan.read_tables),
+            Column::number("table")
+                .expendability(4)
+                .sorts(sort, CrawlColumn::TableSize)
+                .width(7)
+                .only_if(crawl.plan.read_tables),
             |crawled, _| table_size(crawled).map_or_else(|| "–".to_owned(), |size| size.to_string()),
         )
         .with(
-            Column::number("known by").sorts(sort, CrawlColumn::InDegree).only_if(crawl.plan.read_tables),
+            Column::number("known by")
+                .expendability(5)
+                .sorts(sort, CrawlColumn::InDegree)
+                .only_if(crawl.plan.read_tables),
             |crawled, _| crawled.in_degree.to_string(),
         )
-        .with(Column::text("agent").sorts(sort, CrawlColumn::Agent).width(10).fill(), |crawled, _| {
+        .with(Column::text("agent").expendability(2).sorts(sort, CrawlColumn::Agent).width(10).fill(), |crawled, _| {
             agent(scene, crawl, crawled)
         })
-        .hide_first(&["rank", "known by", "table", "shared", "agent", "reached"])
         .draw(canvas, area, scene, Pane::Nodes, window.rows);
     overflow
 }

@@ -110,8 +110,8 @@ fn columns<'a>(scene: &'a Scene<'a>, key: &'a Key) -> Columns<'a, NodeRow> {
         .with(Column::text("node").width(names::demo_name_width(scene) + 1), |row, _| {
             scene.demo.shown_node_name(row.index)
         })
-        .with(Column::text("rank").width(5), |row, _| row.rank.map(|rank| format!("#{rank}")))
-        .with(Column::text("copy").width(10), move |row, _| {
+        .with(Column::text("rank").expendability(3).width(5), |row, _| row.rank.map(|rank| format!("#{rank}")))
+        .with(Column::text("copy").expendability(1).width(10), move |row, _| {
             if row.holding == Holding::Copy {
                 Line::styled("■ has it", theme.mark)
             } else if row.holding == Holding::OtherValue {
@@ -123,14 +123,14 @@ fn columns<'a>(scene: &'a Scene<'a>, key: &'a Key) -> Columns<'a, NodeRow> {
             }
         })
         .with(
-            Column::text("expires in").width(TIME_WIDTH + 6).up_to(TIME_WIDTH + MAX_GAUGE_WIDTH),
+            Column::text("expires in").expendability(2).width(TIME_WIDTH + 6).up_to(TIME_WIDTH + MAX_GAUGE_WIDTH),
             move |row, width| match demo.value_expiry(row.index, key) {
                 Some(expires_at) => countdown(scene, expires_at.since(scene.now), width),
                 None if is_publisher(row) => Line::raw("never"),
                 None => Line::default(),
             },
         )
-        .with(Column::text("role").title("").width(9), move |row, _| {
+        .with(Column::text("role").expendability(4).title("").width(9), move |row, _| {
             if is_publisher(row) {
                 "publisher"
             } else if demo.started_after_record(row.index, RecordKind::Value, key) {
@@ -139,7 +139,6 @@ fn columns<'a>(scene: &'a Scene<'a>, key: &'a Key) -> Columns<'a, NodeRow> {
                 ""
             }
         })
-        .hide_first(&["role", "rank", "expires in", "copy"])
 }
 
 /// Returns the time until a copy expires, followed by a gauge that shows this time as a fraction of the record TTL.

@@ -117,21 +117,22 @@ fn columns<'a>(scene: &'a Scene<'a>) -> Columns<'a, HopRow> {
         .with(Column::text("hop").title("").width(6), move |row, _| {
             Line::styled(row.label.clone(), if row.progress.is_some() { theme.quiet } else { theme.mark })
         })
-        .with(Column::text("node").width(names::demo_name_width(scene)), move |row, _| {
+        .with(Column::text("node").expendability(3).width(names::demo_name_width(scene)), move |row, _| {
             row.progress.map(|progress| names::short_or_you(scene, &progress.node))
         })
-        .with(Column::text("hash").title(HASH_TITLE).width(bits::width(bit_count)), move |row, _| {
+        .with(Column::text("hash").expendability(5).title(HASH_TITLE).width(bits::width(bit_count)), move |row, _| {
             let shared_bits = row.progress.map_or(KEY_BITS, |progress| progress.shared_bits);
             Line::from(bits::with_shared_prefix(theme, &row.position, shared_bits, bit_count))
         })
-        .with(Column::number("shared"), |row, _| row.progress.map(|progress| progress.shared_bits.to_string()))
-        .with(Column::number("candidates").width(12), move |row, _| {
+        .with(Column::number("shared").expendability(2), |row, _| {
+            row.progress.map(|progress| progress.shared_bits.to_string())
+        })
+        .with(Column::number("candidates").expendability(1).width(12), move |row, _| {
             row.progress.map(|progress| Line::styled(progress.candidates.to_string(), theme.strong))
         })
-        .with(Column::text("bar").title("").width(8).up_to(MAX_BAR_WIDTH), move |row, width| {
+        .with(Column::text("bar").expendability(4).title("").width(8).up_to(MAX_BAR_WIDTH), move |row, width| {
             let fraction = count_to_f64(row.progress?.candidates).log2() / total_bits;
             let length = text::bar_columns(fraction * count_to_f64(width)).clamp(1, width);
             Some(Line::from(Span::styled("━".repeat(length), theme.accent)))
         })
-        .hide_first(&["hash", "bar", "node", "shared", "candidates"])
 }

@@ -40,17 +40,20 @@ pub(super) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene) -> Overflow {
 
     let columns = Columns::<QueryRow>::new()
         .with(Column::text("status").title("").width(1), |row, _| Line::from(glyph(scene, row.query)))
-        .with(Column::number("#").width(number_width), |row, _| row.query.id.to_string())
-        .with(Column::text("kind").width(kind_width), |row, _| row.query.verb())
-        .with(Column::text("key").width(key_width), |row, width| {
+        .with(Column::number("#").expendability(4).width(number_width), |row, _| row.query.id.to_string())
+        .with(Column::text("kind").expendability(2).width(kind_width), |row, _| row.query.verb())
+        .with(Column::text("key").expendability(3).width(key_width), |row, width| {
             KeyText(request_status::format_key(scene, &row.query.key, width))
         })
-        .with(Column::number("attempted"), |row, _| row.query.counts(now).requests.to_string())
-        .with(Column::number("responded"), |row, _| row.query.counts(now).responses.to_string())
-        .with(Column::number("failed"), |row, _| row.query.counts(now).failures.to_string())
-        .with(Column::number("time").width(6), |row, _| text::format_short_duration(row.query.elapsed(now)))
-        .with(Column::text("result").width(min_result_width).fill(), |row, _| Text::raw(row.result.join("\n")))
-        .hide_first(&["failed", "responded", "attempted", "time", "#", "key", "kind", "result"]);
+        .with(Column::number("attempted").expendability(6), |row, _| row.query.counts(now).requests.to_string())
+        .with(Column::number("responded").expendability(7), |row, _| row.query.counts(now).responses.to_string())
+        .with(Column::number("failed").expendability(8), |row, _| row.query.counts(now).failures.to_string())
+        .with(Column::number("time").expendability(5).width(6), |row, _| {
+            text::format_short_duration(row.query.elapsed(now))
+        })
+        .with(Column::text("result").expendability(1).width(min_result_width).fill(), |row, _| {
+            Text::raw(row.result.join("\n"))
+        });
 
     let result_width = columns.width("result", area);
     let followed = ui.followed_query(state).map(|query| query.id);

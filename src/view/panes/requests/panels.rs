@@ -256,14 +256,13 @@ pub(super) fn draw_types(canvas: &mut Canvas, area: Rect, scene: &Scene) {
     let max_width = usize::from(inside.width.saturating_sub(16) / 7).saturating_sub(1).clamp(6, 12);
     let columns = Columns::<TypeRow>::styled(|row| if row.counts.is_some() { Style::new() } else { theme.quiet })
         .with(Column::text("type").width(13), |row, _| row.name)
-        .with(Column::number("in").width(6).up_to(max_width), |row, _| count(row, 0, theme.accent))
-        .with(Column::number("attempted").up_to(max_width), |row, _| count(row, 1, Style::new()))
-        .with(Column::number("sent").width(6).up_to(max_width), |row, _| count(row, 2, theme.good))
-        .with(Column::number("failed").width(6).up_to(max_width), |row, _| count(row, 3, theme.bad))
-        .with(Column::number("50%").width(6).up_to(max_width), |row, _| time(row, |times| times.p50))
-        .with(Column::number("90%").width(6).up_to(max_width), |row, _| time(row, |times| times.p90))
-        .with(Column::number("99%").width(6).up_to(max_width), |row, _| time(row, |times| times.p99))
-        .hide_first(&["99%", "90%", "50%", "failed", "attempted", "sent", "in"]);
+        .with(Column::number("in").expendability(1).width(6).up_to(max_width), |row, _| count(row, 0, theme.accent))
+        .with(Column::number("attempted").expendability(3).up_to(max_width), |row, _| count(row, 1, Style::new()))
+        .with(Column::number("sent").expendability(2).width(6).up_to(max_width), |row, _| count(row, 2, theme.good))
+        .with(Column::number("failed").expendability(4).width(6).up_to(max_width), |row, _| count(row, 3, theme.bad))
+        .with(Column::number("50%").expendability(5).width(6).up_to(max_width), |row, _| time(row, |times| times.p50))
+        .with(Column::number("90%").expendability(6).width(6).up_to(max_width), |row, _| time(row, |times| times.p90))
+        .with(Column::number("99%").expendability(7).width(6).up_to(max_width), |row, _| time(row, |times| times.p99));
 
     let mut lines = vec![columns.titles(inside.width, theme.quiet)];
     lines.extend(RpcKind::ALL.into_iter().map(request_row).map(|row| columns.line(inside.width, &row)));
