@@ -13,7 +13,8 @@ use crate::{
                 membership,
                 peer::{PING_CHART_WIDTH, write_traffic},
             },
-            peers, requests,
+            peers::table::{is_agent_hidden, is_unidentified},
+            requests,
         },
         widgets::{
             names,
@@ -136,9 +137,9 @@ fn write_demo_node(page: &mut PageWriter, scene: &Scene, id: PeerId) {
 /// Writes what a peer has reported about itself.
 fn write_identification(page: &mut PageWriter, scene: &Scene, peer: &Peer) {
     page.optional_field("claimed name", peer.name.as_ref());
-    let is_agent_hidden = peers::is_agent_hidden(scene, peer);
-    if !is_agent_hidden {
-        let unknown = if peers::is_unidentified(scene, peer) { "not identified" } else { "not known yet" };
+    let hides_agent = is_agent_hidden(scene, peer);
+    if !hides_agent {
+        let unknown = if is_unidentified(scene, peer) { "not identified" } else { "not known yet" };
         page.field("agent", peer.agent.as_deref().unwrap_or(unknown));
     }
 
@@ -148,13 +149,13 @@ fn write_identification(page: &mut PageWriter, scene: &Scene, peer: &Peer) {
         }
         (Some(true), _) => "server (responds to requests)",
         (Some(false), _) => "client, or does not support Kademlia (receives no requests)",
-        (None, _) if is_agent_hidden && peer.status == PeerStatus::Connected => {
+        (None, _) if hides_agent && peer.status == PeerStatus::Connected => {
             "unknown until the peer identifies itself or is sent a request"
         }
         (None, _) => "not known yet",
     };
     page.field("Kademlia", role);
-    if !is_agent_hidden || !peer.protocols.is_empty() {
+    if !hides_agent || !peer.protocols.is_empty() {
         page.list("protocols", &peer.protocols);
     }
 }
@@ -176,7 +177,7 @@ fn write_connection(page: &mut PageWriter, scene: &Scene, peer: &Peer) {
 
     let last_seen = peer.last_seen.map(|seen| text::format_ago(seen, now));
     page.field("last seen", last_seen.as_deref().unwrap_or("never (only returned by other peers)"));
-    if peer.rtt.is_some() || !peers::is_agent_hidden(scene, peer) {
+    if peer.rtt.is_some() || !is_agent_hidden(scene, peer) {
         let ping = match (peer.rtt.map(text::format_short_duration), peer.current_rtt()) {
             (Some(rtt), Some(_)) => rtt,
             (Some(rtt), None) => format!("none now; the last one took {rtt}"),

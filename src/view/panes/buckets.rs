@@ -16,7 +16,7 @@ use ratatui::{
 };
 
 use super::{
-    peers::{self, PeerRow},
+    peers::table::{self as peer_table, PeerRow},
     routing_changes,
 };
 use crate::{
@@ -333,6 +333,6 @@ fn draw_members(canvas: &mut Canvas, area: Rect, scene: &Scene, cpl: u16) -> Ove
     let window = frame::visible_rows(scene, Pane::Buckets, list, rows);
     let rows = window.rows.into_iter();
     let rows = rows.map(|(row, entry)| (row, PeerRow::from_entry(entry, cpl, state.peers.get(&entry.peer))));
-    peers::draw_table(canvas, list, scene, Pane::Buckets, rows.collect());
+    peer_table::draw(canvas, list, scene, Pane::Buckets, rows.collect());
     window.overflow
 }

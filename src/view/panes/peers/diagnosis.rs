@@ -1,0 +1,74 @@
+//! Explains why this node has no peers, or cannot connect to them.
+
+use libp2p::multiaddr::Protocol;
+
+use crate::view::{
+    Scene,
+    widgets::{
+        names::{self},
+        prose::Prose,
+    },
+};
+use kadscope_engine::{
+    dht::{LISTEN_TIMEOUT, Mode, Multiaddr, Timestamp},
+    event::Warning,
+};
+
+/// Explains any detected problem that prevents connections with peers: a firewall, blocked mDNS, or a node that listens
+/// only on loopback.
+pub(super) fn diagnose(scene: &Scene) -> Option<Prose> {
+    let state = scene.state;
+    let diagnosis = if let Some(firewall) = state.firewall_diagnosis() {
+        Prose::plain(&firewall.to_string())
+    } else if let Some(hint) = state.explain_own_loopback() {
+        Prose::plain(&hint)
+    } else if let Some(hint) = state.explain_blocked_mdns() {
+        Prose::trusted(&hint)
+    } else {
+        Prose::plain(&names::render(scene, &state.explain_loopback_peer()?))
+    };
+    Some(diagnosis.text("."))
+}
+
+pub(super) fn why_empty(scene: &Scene) -> Prose {
+    let state = scene.state;
+    let session = &state.session;
+    let protocol = &session.protocol;
+    let has_no_interface = state.listen_addresses.is_empty()
+        && session.mode == Mode::Server
+        && scene.now > Timestamp::from(LISTEN_TIMEOUT);
+    let has_no_ipv4 = !state.listen_addresses.is_empty() && !state.listen_addresses.iter().any(is_announced_by_mdns);
+
+    if state.program.is_awaiting_first_poll() {
+        Prose::new("The program has not responded yet.")
+    } else if !scene.takes_commands() {
+        Prose::new("No peers known yet.")
+    } else if session.is_demo() {
+        Prose::new("This node knows no peers yet. Use `bootstrap` or `dial` to find peers.")
+    } else if has_no_interface {
+        Prose::new("No network interface is up. Connect to a network, or run `kadscope demo`.")
+    } else if let Some(hint) = state.explain_ipv6_only() {
+        Prose::new("No peers found. ").markup(hint).text(".")
+    } else if let Some(hint) = state.explain_own_loopback() {
+        Prose::plain(&format!("{hint}."))
+    } else if let Some(hint) = state.explain_blocked_mdns().or_else(|| state.explain_local_mdns()) {
+        Prose::trusted(&format!("{hint}."))
+    } else if session.mdns && has_no_ipv4 {
+        Prose::new("mDNS needs IPv4, but this node has only a loopback address. Listen on 0.0.0.0, or use `dial`.")
+    } else if state.notices.has_warning(&Warning::InWsl) {
+        Prose::trusted(&format!("No peers found yet, and {}.", Warning::InWsl))
+    } else if state.notices.has_warning(&Warning::MaybeIsolated) {
+        Prose::trusted(&format!("No peers found: {}.", Warning::MaybeIsolated))
+    } else if session.mdns {
+        Prose::new("mDNS is searching. To add a peer, type `dial ADDRESS`.")
+    } else {
+        Prose::new("No peers known, and mDNS is off. Use `dial` or --peer to reach a peer that speaks ")
+            .text(protocol)
+            .text(".")
+    }
+}
+
+/// Returns whether mDNS can announce an address to other machines.
+fn is_announced_by_mdns(address: &Multiaddr) -> bool {
+    matches!(address.iter().next(), Some(Protocol::Ip4(ip)) if !ip.is_loopback())
+}
