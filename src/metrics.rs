@@ -20,7 +20,7 @@ use tokio::sync::watch;
 
 use kadscope_engine::{
     dht::{Direction, Failure, PeerId, RpcKind},
-    event::Reachability,
+    event::{Reachability, Traffic},
     session::ObservedState,
     state::{RequestLog, State, records::RecordCounts},
 };
@@ -78,6 +78,9 @@ impl Collector for NodeCollector {
 fn encode_state(encoder: &mut DescriptorEncoder, state: &State) -> fmt::Result {
     encode_request_counts(encoder, &state.requests)?;
     encode_request_durations(encoder, &state.requests)?;
+    if !state.session.is_demo() {
+        encode_traffic(encoder, state.traffic.map(|report| report.totals).unwrap_or_default())?;
+    }
 
     let bucket_sizes = (0..state.buckets.depth()).map(|cpl| {
         let peer_count = state.buckets.get(cpl).map_or(0, |bucket| bucket.entries.len());
@@ -102,6 +105,17 @@ fn encode_state(encoder: &mut DescriptorEncoder, state: &State) -> fmt::Result {
         ("lost_peers", "Servers that responded earlier but are now unreachable", lost_peers),
     ] {
         encoder.encode_descriptor(name, help, None, Gauge)?.encode_gauge(&count)?;
+    }
+    Ok(())
+}
+
+fn encode_traffic(encoder: &mut DescriptorEncoder, traffic: Traffic) -> fmt::Result {
+    for (name, help, bytes) in [
+        ("received_bytes_total", "Bytes received in streams, without handshakes and encryption", traffic.bytes_in),
+        ("sent_bytes_total", "Bytes sent in streams, without handshakes and encryption", traffic.bytes_out),
+    ] {
+        // See `encode_family` for why this is encoded like a gauge.
+        encoder.encode_descriptor(name, help, None, Counter)?.encode_gauge(&bytes)?;
     }
     Ok(())
 }

@@ -17,6 +17,7 @@ pub mod queries;
 pub mod records;
 pub mod requests;
 pub mod time_series;
+pub mod traffic;
 
 pub use apply::address_sort_key;
 pub use demo::DemoNetwork;
@@ -74,6 +75,8 @@ pub struct State {
     pub reachability: Vec<AddressCheck>,
     /// The fingerprint of the swarm key, if the node belongs to a private network.
     pub swarm_key_fingerprint: Option<String>,
+    /// This is `None` until a regular node has reported any bytes.
+    pub traffic: Option<traffic::TrafficReport>,
     /// Whether the network refuses values of the user's own choosing, as IPFS does.
     pub stores_only_signed_values: bool,
     /// The name that the user has given this node.
@@ -151,6 +154,7 @@ impl State {
             lan_address: None,
             reachability: Vec::new(),
             swarm_key_fingerprint: None,
+            traffic: None,
             stores_only_signed_values: false,
             name: None,
             turnover: TurnoverLog::default(),

@@ -24,6 +24,7 @@ mod reasons;
 mod redials;
 mod relays;
 mod restarts;
+mod traffic;
 mod unsent;
 mod upkeep;
 mod verdicts;

@@ -38,6 +38,21 @@ pub fn count_to_f64(count: usize) -> f64 {
     u32::try_from(count).map_or(f64::MAX, f64::from)
 }
 
+/// Formats a number of bytes in decimal units and at most six columns, such as `812 B`, `1.2 kB` or `34 MB`.
+pub fn format_bytes(bytes: u64) -> String {
+    if bytes < 1_000 {
+        return format!("{bytes} B");
+    }
+    #[expect(clippy::cast_precision_loss, reason = "only three digits are shown")]
+    let mut size = bytes as f64 / 1e3;
+    let mut units = ["kB", "MB", "GB", "TB", "PB"].into_iter();
+    while size >= 999.5 && units.next().is_some() {
+        size /= 1e3;
+    }
+    let decimals = usize::from(size < 9.95);
+    format!("{size:.decimals$} {}", units.next().unwrap_or("EB"))
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -54,5 +69,11 @@ mod tests {
         let names = || ["a", "b", "c"].into_iter().map(str::to_owned);
         assert_eq!(list_names(names(), 3, 0), "a, b, c");
         assert_eq!(list_names(names(), 2, 4), "a, b and 5 more");
+    }
+
+    #[test]
+    fn bytes_have_up_to_three_digits() {
+        let formatted = [0, 999, 1_000, 9_949, 9_950, 999_499, 999_500, 34_000_000, u64::MAX].map(format_bytes);
+        assert_eq!(formatted, ["0 B", "999 B", "1.0 kB", "9.9 kB", "10 kB", "999 kB", "1.0 MB", "34 MB", "18 EB"]);
     }
 }

@@ -18,6 +18,8 @@ pub(super) struct Context {
     pub(super) config: Config,
     pub(super) local_peer_id: PeerId,
     pub(super) swarm: Swarm<Behaviour>,
+    /// This is `None` for a demo node.
+    pub(super) byte_counter: Option<transport::ByteCounter>,
     observer: Option<Box<dyn Observer>>,
     /// The mode that was last reported.
     mode: Mode,
@@ -28,18 +30,20 @@ impl Context {
     pub(super) fn new(config: Config, observer: Option<Box<dyn Observer>>) -> Result<Self, Error> {
         let local_peer_id = config.identity.public().to_peer_id();
         let resolved = transport::ResolvedDials::default();
+        let byte_counter = (!config.policy.is_simulated).then(transport::ByteCounter::default);
         let transport = transport::build(
             &config.identity,
             &config.listen,
             config.link.as_ref(),
             &config.security,
             resolved.clone(),
+            byte_counter.as_ref(),
         )?;
         let swarm_config =
             libp2p::swarm::Config::with_tokio_executor().with_idle_connection_timeout(config.policy.idle_timeout);
         let mut swarm = Swarm::new(transport, Behaviour::new(&config, resolved)?, local_peer_id, swarm_config);
         let mode = kadscope_tap::convert_mode(swarm.behaviour_mut().kad.kad_mut().mode());
-        Ok(Self { config, local_peer_id, swarm, observer, mode })
+        Ok(Self { config, local_peer_id, swarm, byte_counter, observer, mode })
     }
 
     /// Returns libp2p's Kademlia behaviour. Queries must be started through the wrapper instead.

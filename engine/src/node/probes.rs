@@ -299,6 +299,7 @@ impl Probes {
             security: ctx.config.security.clone(),
             protocol: ctx.config.protocol.clone(),
             lender: self.loans.lender(),
+            byte_counter: ctx.byte_counter.clone(),
             transport: Arc::default(),
         }
     }

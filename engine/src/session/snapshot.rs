@@ -82,6 +82,7 @@ fn push_local_node_events(state: &State, now: Timestamp, events: &mut Vec<Event>
         events.push(Event::SwarmKey { fingerprint: fingerprint.clone() });
     }
     events.extend(state.stores_only_signed_values.then_some(Event::SignedValuesOnly));
+    events.extend(state.traffic.map(|report| Event::Traffic(report.totals)));
     events.extend(state.lan_address.map(|address| Event::LanAddress { address }));
     for address in &state.listen_addresses {
         events.push(Event::Node(NodeEvent::Listening { address: address.clone() }));

@@ -2,6 +2,7 @@
 
 mod graph;
 mod panels;
+mod traffic;
 
 use ratatui::{
     layout::{Constraint, Layout, Rect},
@@ -54,7 +55,7 @@ pub(crate) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene) {
         return draw_totals(canvas, area, scene);
     }
     if area.height < MIN_HEIGHT_FOR_CHARTS || canvas.layout.class != WindowClass::Large {
-        return draw_list(canvas, area, scene);
+        return draw_list(canvas, area, scene, traffic::summary(scene, 2));
     }
 
     let has_all_panels = area.width >= MIN_WIDTH_FOR_ALL_PANELS && area.height >= MIN_HEIGHT_FOR_ALL_PANELS;
@@ -71,7 +72,7 @@ pub(crate) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene) {
     panels::draw_response_times(canvas, times, scene);
 
     let [list, beside_list] = columns.areas(bottom);
-    draw_list(canvas, list, scene);
+    draw_list(canvas, list, scene, None);
     if !has_all_panels {
         return panels::draw_failures(canvas, beside_list, scene);
     }
@@ -94,7 +95,7 @@ fn draw_totals(canvas: &mut Canvas, area: Rect, scene: &Scene) {
     panels::draw_top_keys(canvas, keys, scene);
 }
 
-fn list_title(scene: &Scene) -> Vec<Part> {
+fn list_title(scene: &Scene, traffic: Option<Part>) -> Vec<Part> {
     let Scene { state, ui, theme, .. } = *scene;
     let log = &state.requests;
     let older_incoming = log.received_count().saturating_sub(log.newest_first().len() as u64);
@@ -112,16 +113,23 @@ fn list_title(scene: &Scene) -> Vec<Part> {
             spans: vec![Span::styled(format!("/{}", text::escape(filter)), theme.active)],
         });
     }
+    title.extend(traffic);
     if older > 0 {
-        title.push(part(2, format!("{older} older ones not listed"), theme.quiet));
+        title.push(part(3, format!("{older} older ones not listed"), theme.quiet));
     }
     title
 }
 
-fn draw_list(canvas: &mut Canvas, area: Rect, scene: &Scene) {
+/// Draws the list. Its title has the `traffic` if there is no graph to show it.
+fn draw_list(canvas: &mut Canvas, area: Rect, scene: &Scene, traffic: Option<Part>) {
     let Scene { state, demo, ui, theme, .. } = *scene;
-    let inside =
-        frame::draw_frame(canvas, area, scene, frame::has_focus(scene, Pane::Requests).into(), list_title(scene));
+    let inside = frame::draw_frame(
+        canvas,
+        area,
+        scene,
+        frame::has_focus(scene, Pane::Requests).into(),
+        list_title(scene, traffic),
+    );
 
     let mut rows = ui.request_rows(ui.anchor_for(Pane::Requests), state, demo);
     let above: Vec<_> = rows.above.collect();

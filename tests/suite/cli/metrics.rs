@@ -25,13 +25,15 @@ use crate::common::{
     self,
     identity::new_identity,
     pipe::read_pipe,
-    process::{LOOPBACK_ARGS, collect_output, kadscope, wait_for_exit},
+    process::{LOOPBACK_ARGS, RunToEnd as _, collect_output, kadscope, wait_for_exit},
     reserve_port, test_timeout,
-    wait::Deadline,
+    wait::{Deadline, wait_until},
 };
 
 /// Metric values by series, that is, by metric name and labels.
 type Samples = BTreeMap<String, f64>;
+
+const BYTE_COUNTERS: [&str; 2] = ["kadscope_received_bytes_total", "kadscope_sent_bytes_total"];
 
 /// Sends a raw HTTP request and returns the whole response.
 fn send_request(address: SocketAddr, request: &str) -> String {
@@ -287,7 +289,34 @@ fn run_and_serve_expose_metrics() {
     let metrics = scrape(([127, 0, 0, 1], port).into());
     assert_eq!(metrics["kadscope_routing_table_peers{cpl=\"0\"}"].to_string(), "0");
     assert_eq!(metrics["kadscope_request_failures_total{code=\"refused\"}"].to_string(), "0");
-    assert!(metrics.keys().all(|series| run_series.contains(series)), "{metrics:?}");
+    let missing_in_demo: Vec<_> = metrics.keys().filter(|series| !run_series.contains(*series)).collect();
+    assert_eq!(missing_in_demo, BYTE_COUNTERS);
+    assert_eq!(BYTE_COUNTERS.map(|series| metrics[series].to_string()), ["0", "0"]);
+    serve.kill().expect("failed to kill kadscope");
+    wait_for_exit(&mut serve);
+}
+
+#[test]
+fn bytes_of_a_real_node_are_exported() {
+    let (_metrics_reservation, metrics_port) = reserve_port();
+    let (_node_reservation, node_port) = reserve_port();
+    let address = format!("/ip4/127.0.0.1/tcp/{node_port}");
+    let mut serve = spawn_with_metrics(metrics_port, &["serve", "--no-mdns", "--listen", &address]);
+    let mut log = read_pipe(serve.stderr.take()).lines().map_while(Result::ok);
+    assert!(log.any(|line| line.contains("listening on")), "the node should start");
+
+    let put = format!("put key {}", "x".repeat(5_000));
+    let mut client = kadscope();
+    client.arg("run").args(LOOPBACK_ARGS).args(["--peer", &address, "-c", &put]);
+    let output = client.run_to_end().expect("failed to start kadscope");
+    assert!(output.status.success(), "{output:?}");
+
+    let counters = || {
+        let metrics = scrape(([127, 0, 0, 1], metrics_port).into());
+        BYTE_COUNTERS.map(|series| metrics[series])
+    };
+    let has_counted = || matches!(counters(), [received, sent] if received > 5_000.0 && sent > 0.0);
+    wait_until(has_counted, || format!("the counters are {:?}", counters()));
     serve.kill().expect("failed to kill kadscope");
     wait_for_exit(&mut serve);
 }

@@ -61,6 +61,8 @@ pub(in crate::node) struct ClientConfig {
     /// The name of the Kademlia protocol.
     pub(in crate::node) protocol: String,
     pub(in crate::node) lender: Lender,
+    /// The main node's counter.
+    pub(in crate::node) byte_counter: Option<transport::ByteCounter>,
     /// The transport is built on the first dial and shared by all clients with these settings, because building it
     /// involves keys, certificates and name servers.
     pub(in crate::node) transport: Arc<OnceLock<Result<SharedTransport<Connection>, Failure>>>,
@@ -352,6 +354,7 @@ impl ClientConfig {
                 self.link.as_ref(),
                 &self.security,
                 ResolvedDials::default(),
+                self.byte_counter.as_ref(),
             )
             .map(SharedTransport::from)
             .map_err(|error| reason::from_error_chain(&error))

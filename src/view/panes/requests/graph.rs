@@ -10,13 +10,14 @@ use ratatui::{
     widgets::{Axis, Chart, Dataset, GraphType},
 };
 
+use super::traffic;
 use crate::view::{
     Scene,
     theme::Charset,
     widgets::{
         canvas::{Canvas, padded, split_top, to_u16},
         frame::{self, Emphasis, Legend},
-        line::part,
+        line::{self, part},
         list::Overflow,
         text,
     },
@@ -47,7 +48,11 @@ pub(super) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene) {
         name.spans.insert(0, Span::styled("F8 ", theme.strong_accent));
     }
     let title = vec![name, part(1, format!("per second, last {period}"), theme.quiet)];
-    let inside = padded(frame::draw_frame(canvas, area, scene, Emphasis::Normal, title));
+    let mut inside = padded(frame::draw_frame(canvas, area, scene, Emphasis::Normal, title));
+    if let Some(traffic) = traffic::summary(scene, 0) {
+        let parts = vec![part(1, "Traffic since the start", theme.quiet), traffic];
+        inside = canvas.write_above(inside, vec![line::fit(parts, &Span::raw("  "), inside.width.into())]);
+    }
 
     let half = Constraint::Length(inside.height.saturating_sub(1) / 2);
     let [upper, baseline, lower, spare] =

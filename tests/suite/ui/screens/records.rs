@@ -8,6 +8,8 @@ use kadscope_engine::{
     state::records::RecordId,
 };
 
+use kadscope_engine::event::Traffic;
+
 use super::*;
 
 /// Returns a record that a peer has published and sent.
@@ -211,4 +213,28 @@ fn removed_and_refused_records_show_reasons_for_a_minute() {
     let screen = world.screen(160, 48);
     assert_hides(&screen, "was removed");
     assert_hides(&screen, "refused");
+}
+
+#[test]
+fn traffic_is_shown_at_every_size_and_its_rate_falls_to_zero() {
+    let mut world = panes::lan(1..=3).with_pane(Pane::Requests);
+    assert_hides(&world.screen(120, 30), "B/s");
+
+    world.apply(20.0, Event::Traffic(Traffic { bytes_in: 1_183_000, bytes_out: 800_000 }));
+    world.apply(88.0, Event::Traffic(Traffic { bytes_in: 1_200_000, bytes_out: 800_000 }));
+    for (width, height) in [(80, 24), (147, 15), (120, 30), (160, 45), (200, 55)] {
+        assert_shows(&world.screen(width, height), "▲ 1.2 MB in, 3.4 kB/s  ▼ 800 kB out, 0 B/s");
+    }
+
+    world.now = timestamp(95.0);
+    assert_shows(&world.screen(120, 30), "▲ 1.2 MB in, 0 B/s");
+}
+
+#[test]
+fn totals_in_a_snapshot_are_not_a_rate() {
+    let mut world = panes::lan(1..=3).with_pane(Pane::Requests);
+    let session = SessionInfo { up: Some(Duration::from_secs(88)), ..world.state.session.clone() };
+    world.apply(88.0, NodeEvent::Session(session));
+    world.apply(88.0, Event::Traffic(Traffic { bytes_in: 1_200_000, bytes_out: 800_000 }));
+    assert_shows(&world.screen(120, 30), "▲ 1.2 MB in, 0 B/s");
 }

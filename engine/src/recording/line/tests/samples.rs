@@ -19,8 +19,8 @@ use crate::{
         CrawlCounts, CrawlEnd, CrawlPlan, CrawlSummary, CuePosition, DialStatus, EarlierNotice, Event, GroundTruth,
         History, IgnoredResponse, KeyReport, LostPeer, LyingPeers, MdnsInterface, MdnsReport, NetworkFaults, NodeIndex,
         NodeRoles, PeerCopy, PingReport, ProviderCheck, ProviderStatus, Quorum, Reachability, RecordKind, RemoteBucket,
-        RemoteEntry, RemoteTable, StartedNodes, StoreCheck, Tone, UncheckedReason, UnusableReason, VisitedPeer,
-        Warning, verdict::OutcomeCode,
+        RemoteEntry, RemoteTable, StartedNodes, StoreCheck, Tone, Traffic, UncheckedReason, UnusableReason,
+        VisitedPeer, Warning, verdict::OutcomeCode,
     },
     format::Message,
     recording::line::{CommandResult, Derived, FinishedQuery},
@@ -152,6 +152,7 @@ fn miscellaneous_events() -> Vec<Event> {
     }
     events.extend(lecture_captions().map(|caption| Event::Caption(caption.into())));
     events.push(Event::SignedValuesOnly);
+    events.push(Event::Traffic(Traffic { bytes_in: 1_200_000, bytes_out: 800 }));
     let notices = history().notices.into_iter().map(|notice| EarlierNotice { turnover: true, ..notice }).collect();
     events.push(Event::History(History { notices, ..history() }.into()));
     events.push(Event::SwarmKey { fingerprint: "45fc986bbc9388a11d939df26f730f0c".to_owned() });

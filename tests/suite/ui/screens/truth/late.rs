@@ -45,6 +45,7 @@ fn compare_with_recording(member: &Member) -> Comparison {
         lan_address,
         reachability,
         swarm_key_fingerprint,
+        traffic,
         stores_only_signed_values,
         name,
         quorum,
@@ -90,6 +91,7 @@ fn compare_with_recording(member: &Member) -> Comparison {
     compare("the LAN address", lan_address, &live.lan_address)?;
     compare("the reachability", reachability, &live.reachability)?;
     compare("the record rules", stores_only_signed_values, &live.stores_only_signed_values)?;
+    compare("the traffic", &traffic.map(|report| report.totals), &live.traffic.map(|report| report.totals))?;
     compare("the swarm key", swarm_key_fingerprint, &live.swarm_key_fingerprint)?;
     compare("the name", name, &live.name)?;
     compare("the quorum", quorum, &live.quorum)?;

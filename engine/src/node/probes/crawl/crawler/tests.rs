@@ -103,6 +103,7 @@ fn counting_client_config(token: &Arc<()>, max_open: Arc<AtomicUsize>) -> Client
         None,
         &transport::Security::default(),
         transport::ResolvedDials::default(),
+        None,
     )
     .expect("failed to build the transport");
     let counting = Transport::map(inner, move |(peer, connection), _| {
@@ -119,6 +120,7 @@ fn counting_client_config(token: &Arc<()>, max_open: Arc<AtomicUsize>) -> Client
         security: transport::Security::default(),
         protocol: crate::dht::PROTOCOL.to_owned(),
         lender: Loans::new().lender(),
+        byte_counter: None,
         transport: Arc::new(Ok(counting.boxed().into()).into()),
     }
 }
