@@ -19,23 +19,3 @@ pub fn at_secs(seconds: u64) -> Timestamp {
 pub fn at_millis(millis: u64) -> Timestamp {
     Duration::from_millis(millis).into()
 }
-
-/// Returns the name of each event as in a recording, without consecutive repeats.
-#[cfg(test)]
-pub(crate) fn event_names(events: impl IntoIterator<Item = crate::event::Event>) -> Vec<String> {
-    use crate::event::Event;
-
-    let name = |event: Event| {
-        let tagged = match &event {
-            Event::Node(event) => serde_json::to_value(event),
-            event => serde_json::to_value(event),
-        };
-        match tagged.expect("an event can be serialized") {
-            serde_json::Value::String(name) => name,
-            object => object.as_object().and_then(|fields| fields.keys().next()).cloned().unwrap_or_default(),
-        }
-    };
-    let mut names: Vec<String> = events.into_iter().map(name).collect();
-    names.dedup();
-    names
-}

@@ -124,5 +124,5 @@ async fn new_observer_gets_peers_and_quorum_before_the_counters_and_settings_aft
     node.attach_observer(Box::new(move |event: Event| event_tx.send(event).expect("the receiver is alive")));
     let expected =
         ["session", "quorum_changed", "listening", "peer_discovered", "routing_table", "requests", "named", "resumed"];
-    assert_eq!(crate::testing::event_names(events.try_iter()), expected);
+    assert_eq!(crate::event::event_names(events.try_iter()), expected);
 }

@@ -189,7 +189,7 @@ mod tests {
     use crate::{
         dht::{Bucket, Cause, Entry, Key, Kind, PeerId, Position, QueryId, SessionInfo, Via},
         event::CrawlPlan,
-        testing::event_names,
+        event::event_names,
     };
 
     #[test]
