@@ -75,7 +75,7 @@ impl Machine {
     /// Runs the node while a client stores one record on it with each of `commands`.
     async fn fill_with(&mut self, commands: &[&str]) {
         let mut node = self.start(|_| {}).await;
-        let mut client = start_peer_of(&node).await;
+        let mut client = Box::pin(start_peer_of(&node)).await;
         for line in commands {
             client.run_ok(line).await;
         }
