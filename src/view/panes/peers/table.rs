@@ -67,14 +67,12 @@ impl<'a> PeerRow<'a> {
 
 /// Draws peers as a table. A wider area gets more columns.
 pub(crate) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene, pane: Pane, rows: Vec<(Row, PeerRow)>) {
-    let Scene { state, demo, ui, theme, now, .. } = *scene;
+    let Scene { state, demo, ui, theme, .. } = *scene;
     let is_demo = demo.exists();
     let is_detailed = area.width >= MIN_DETAILED_WIDTH;
 
     let peers: Vec<&Peer> = rows.iter().filter_map(|(_, row)| row.peer).collect();
     let has_addresses = !scene.hides.technical_data && (!is_demo || is_detailed);
-    let has_announcements = is_detailed && !state.mdns.announcements.is_empty();
-    let has_charts = is_detailed && peers.iter().any(|peer| has_recent_ping(scene, peer));
     let active_peers = incoming::recent_senders(scene);
 
     let name_width = id_width(scene);
@@ -86,23 +84,17 @@ pub(crate) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene, pane: Pane, r
     let max_bucket_width = if is_demo && !is_detailed { usize::MAX } else { BUCKET_WIDTH };
     // Keep two blanks between a wide bucket label and the ping.
     let min_ping_width = if max_bucket_width > BUCKET_WIDTH { 7 } else { 6 };
-    let chart_width = PING_CHART_WIDTH + " max 999 ms".len();
-    let agent_width = widest(scene, &peers, agent);
 
     let quiet = |text: String| Line::styled(text, theme.quiet);
-    let age = |then: Timestamp| quiet(text::format_age(then, now).unwrap_or_else(|| "now".to_owned()));
-    let announcement = |row: &PeerRow| state.mdns.announcements.get(&row.id);
     let sort = if pane == Pane::Peers { ui.orders().peers } else { Sort::default() };
     let status_title = status_title(is_detailed, sort.is_ascending(PeerColumn::Status));
     let distance_width = demo.ids.map_or(0, |ids| usize::from(ids.bits()) + " = 255".len());
-    // `agent` and `found by` are hidden early in a demo, because they are the same for all of its nodes.
-    let real_or_demo = |real: u8, demo: u8| if is_demo { demo } else { real };
     let (id_column, name_column) = match claimed_width {
         0 => (Column::text("peer").sorts(sort, PeerColumn::Name), Column::text("name")),
         _ => (Column::text("peer"), Column::text("name").sorts(sort, PeerColumn::Name)),
     };
 
-    Columns::<PeerRow>::new()
+    let columns = Columns::<PeerRow>::new()
         .with(Column::text("status").title(status_title).width(status_width), |row, _| {
             let label = StatusLabel::for_peer(scene, &row.id);
             if is_detailed { label.to_line() } else { Line::styled(label.glyph, label.style) }
@@ -129,7 +121,7 @@ pub(crate) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene, pane: Pane, r
         )
         .with(
             Column::text("found by")
-                .expendability(real_or_demo(3, 7))
+                .expendability(real_or_demo(scene, 3, 7))
                 .width(9)
                 .up_to(10)
                 .only_if(!is_demo || is_detailed),
@@ -137,7 +129,7 @@ pub(crate) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene, pane: Pane, r
         )
         .with(
             Column::text("address")
-                .expendability(real_or_demo(1, 2))
+                .expendability(real_or_demo(scene, 1, 2))
                 .width(address_width)
                 .up_to(max_address_width)
                 .only_if(has_addresses),
@@ -147,7 +139,7 @@ pub(crate) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene, pane: Pane, r
         )
         .with(
             Column::number("bucket")
-                .expendability(real_or_demo(4, 3))
+                .expendability(real_or_demo(scene, 4, 3))
                 .sorts(sort, PeerColumn::Bucket)
                 .width(BUCKET_WIDTH)
                 .up_to(max_bucket_width)
@@ -156,21 +148,35 @@ pub(crate) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene, pane: Pane, r
         )
         .with(
             Column::number("ping")
-                .expendability(real_or_demo(2, 4))
+                .expendability(real_or_demo(scene, 2, 4))
                 .sorts(sort, PeerColumn::Ping)
                 .width(min_ping_width)
                 .up_to(7)
                 .pinned_if(sort.column == PeerColumn::Ping),
             |row, _| row.peer.and_then(Peer::current_rtt).map(|rtt| quiet(text::format_short_duration(rtt))),
-        )
-        .with(Column::number("seen").expendability(5).width(6).only_if(is_detailed), |row, _| {
-            row.peer.and_then(|peer| peer.last_seen).map(age)
-        })
+        );
+    let columns = if is_detailed { with_details(columns, scene, &peers) } else { columns };
+    columns.draw(canvas, area, scene, pane, rows);
+}
+
+/// Adds the columns that only a wide table has.
+fn with_details<'a, 'row>(
+    columns: Columns<'a, PeerRow<'row>>,
+    scene: &'a Scene,
+    peers: &[&Peer],
+) -> Columns<'a, PeerRow<'row>> {
+    let announcements = &scene.state.mdns.announcements;
+    let has_announcements = !announcements.is_empty();
+    let has_charts = peers.iter().any(|peer| has_recent_ping(scene, peer));
+    let chart_width = PING_CHART_WIDTH + " max 999 ms".len();
+
+    columns
+        .with(Column::number("seen").expendability(5).width(6), |row, _| Some(age(scene, row.peer?.last_seen?)))
         .with(Column::number("mDNS").expendability(8).width(6).only_if(has_announcements), |row, _| {
-            announcement(row).map(|received| age(received.received_at))
+            announcements.get(&row.id).map(|received| age(scene, received.received_at))
         })
         .with(Column::number("TTL").expendability(9).width(6).only_if(has_announcements), |row, _| {
-            announcement(row).map(|received| peer_status::format_time_left(scene, received))
+            announcements.get(&row.id).map(|received| peer_status::format_time_left(scene, received))
         })
         .with(
             Column::text("chart").expendability(10).title("ping, last minute").width(chart_width).only_if(has_charts),
@@ -178,16 +184,24 @@ pub(crate) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene, pane: Pane, r
         )
         .with(
             Column::text("agent")
-                .expendability(real_or_demo(6, 11))
+                .expendability(real_or_demo(scene, 6, 11))
                 .width(12)
-                .up_to(agent_width)
-                .only_if(is_detailed && !scene.hides.technical_data),
+                .up_to(widest(scene, peers, agent))
+                .only_if(!scene.hides.technical_data),
             |row, _| row.peer.map(|peer| agent(scene, peer)),
         )
-        .with(Column::number("since").expendability(real_or_demo(7, 12)).width(6).only_if(is_detailed), |row, _| {
-            row.peer.map(|peer| age(peer.discovered_at))
+        .with(Column::number("since").expendability(real_or_demo(scene, 7, 12)).width(6), |row, _| {
+            row.peer.map(|peer| age(scene, peer.discovered_at))
         })
-        .draw(canvas, area, scene, pane, rows);
+}
+
+/// Chooses a column's expendability. A demo hides `agent` and `found by` early, because all of its nodes have the same.
+fn real_or_demo(scene: &Scene, real: u8, demo: u8) -> u8 {
+    if scene.demo.exists() { demo } else { real }
+}
+
+fn age(scene: &Scene, then: Timestamp) -> Line<'static> {
+    Line::styled(text::format_age(then, scene.now).unwrap_or_else(|| "now".to_owned()), scene.theme.quiet)
 }
 
 fn widest(scene: &Scene, peers: &[&Peer], format: fn(&Scene, &Peer) -> String) -> usize {
