@@ -1,4 +1,4 @@
-//! What the fuzz targets share. `CONTRIBUTING.md` explains how to run them.
+//! What the fuzz targets share. `docs/internals/maintaining.md` explains how to run them.
 
 use std::io::Write as _;
 

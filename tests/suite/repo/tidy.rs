@@ -246,6 +246,7 @@ fn files_referenced_in_docs_exist() {
     for page in [
         "docs/internals/architecture.md",
         "docs/internals/libp2p.md",
+        "docs/internals/maintaining.md",
         "docs/reference/performance.md",
         "CONTRIBUTING.md",
     ] {
