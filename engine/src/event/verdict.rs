@@ -1,4 +1,4 @@
-//! The result of a query, as a message for users and a code for programs. `state::verdict` computes it.
+//! The result of a query, as a message for users and a code for programs. `state::diagnosis::verdict` computes it.
 
 use crate::{dht::Kind, format::Message};
 
@@ -35,7 +35,7 @@ kadscope_tap::enum_with_words! {
     pub enum OutcomeCode(word, about) as "an outcome" {
         Ok = "ok" => "the command succeeded",
         NotFound = "not_found" => "no value, provider or copy was found",
-        NoneQueried = "nobody_asked" => "there was no peer to query",
+        NoneQueried = "nobody_asked" => "there was no peer to query, as when a lone node says `kept here only`",
         NoResponse = "no_answer" => "no peer responded",
         TimedOut = "timed_out" => "the query timed out before any peer responded, or before anything was sent",
         StoredLocallyOnly = "kept_here" => "peers responded, but only this node stores the record",
