@@ -113,7 +113,8 @@ pub struct Config {
     pub join_sink: Option<JoinSink>,
     /// This node's end of the simulated links in a demo network. If it is `None`, no latency is added.
     pub link: Option<PathEnd>,
-    /// The demo nodes that are offered to full buckets despite the policy. They are too few to start a storm.
+    /// The demo nodes that the user has spawned. They are offered to full buckets even if the policy says otherwise, so
+    /// that a lesson can show an eviction. Each offer causes a dial, which is harmless for so few peers.
     pub spawned_peers: Option<Arc<Mutex<HashSet<PeerId>>>>,
 }
 

@@ -14,9 +14,11 @@ use crate::{
 
 /// How far back a [`History`] reaches.
 const HISTORY_PERIOD: Duration = Duration::from_secs(60 * 60);
-/// The limit on the text of all notices in JSON. With the other lists, the event must fit into one line of a recording.
+/// Older notices are left out once their text takes this many bytes in JSON, so that the whole event stays below the
+/// limit on a line of a recording.
 const MAX_TEXT_BYTES: usize = 200_000;
-/// The limit on lost peers, which exceeds the size of a routing table.
+/// A history names at most this many lost peers. That is more than a routing table holds, so it covers an outage in
+/// which all of them were lost.
 const MAX_LOST_PEERS: usize = 1_000;
 
 /// The times since which no notice and no routing table change has been missed.
@@ -82,9 +84,11 @@ impl State {
         }
     }
 
-    /// Adds what happened before the snapshot that has just been applied. After an interruption, some of that is known.
+    /// Adds what happened before the snapshot that has just been applied. A viewer that reconnects already has the older
+    /// entries, so only those after its newest one are added.
     ///
-    /// The snapshot has made earlier losses, returns and listeners look as if they were new. Those entries are dropped.
+    /// Applying the snapshot has logged its peers and listeners as if they had appeared just now. Those entries are
+    /// dropped, because the history has them at their real times.
     pub(super) fn on_history(&mut self, history: &History, now: Timestamp) -> bool {
         let snapshot_notices = self.notices.split_off(now);
         let known_until = self.notices.last().map(|notice| notice.at);

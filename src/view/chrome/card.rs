@@ -33,12 +33,12 @@ use kadscope_engine::{
 const USUAL_CAPTION_WIDTH: usize = 225;
 /// The card leaves at least this many lines of the window to everything else.
 const MIN_REMAINING_HEIGHT: u16 = 14;
-/// Replaces `MIN_REMAINING_HEIGHT` in a window that is too small for all panes, and with `--present`.
+/// A small window and `--present` show a single view instead of all panes, so the card may leave fewer lines there.
 const MIN_REMAINING_HEIGHT_UNFRAMED: u16 = 9;
 /// The columns of the top border that the left corner and the padding of the title take.
 const TITLE_MARGIN: u16 = 3;
-/// A phrase in the banner of a suspended script ("Press Enter on an empty line to resume"). It is omitted if the banner
-/// does not fit on one line of the left column.
+/// A suspended script's banner says "Press Enter on an empty line to resume". It drops these words if it would otherwise
+/// wrap in the left column.
 const ON_EMPTY_LINE: &str = " on an empty line";
 const MAX_BANNER_LINES: usize = 2;
 
@@ -78,7 +78,8 @@ pub fn recorded_caption(scene: &Scene) -> Caption {
     }
 }
 
-/// Returns the caption that the user reads. The tour replaces that of its `put` with one for each step of the lookup.
+/// Returns the caption that the user reads. While the tour steps through its `put`, this explains the current step of the
+/// lookup instead of repeating the script's text.
 pub(crate) fn shown_caption(scene: &Scene) -> Caption {
     let tour = scene.ui.shown_script().filter(|script| script.is_tour());
     match tour.and_then(|tour| tour.stepped_query(scene.state)) {

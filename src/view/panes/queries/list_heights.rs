@@ -6,13 +6,12 @@ use super::{incoming, is_browsed, is_narrated};
 use crate::view::{Scene, diagrams::lookup, widgets::canvas::to_u16};
 use kadscope_engine::state::Query;
 
-/// The list of queries usually gets the pane's height divided by this number. If the user browses the list or many
-/// queries are running, it can grow to the height divided by [`MIN_LINES_PER_QUERY`].
-const USUAL_LINES_PER_QUERY: u16 = 8;
-const MIN_LINES_PER_QUERY: u16 = 3;
+/// The list of queries usually gets an eighth of the pane.
+const USUAL_HEIGHT_DIVISOR: u16 = 8;
+/// It grows to a third while the user browses it, or while many queries are running.
+const MIN_HEIGHT_DIVISOR: u16 = 3;
 const USUAL_INCOMING_HEIGHT: u16 = 3;
-/// The minimum height at which the incoming requests get all of [`USUAL_INCOMING_HEIGHT`]. In a shorter area, they give
-/// up one line to the lookup.
+/// In an area with fewer lines, the incoming requests give up one of theirs to the lookup.
 const MIN_HEIGHT_FOR_USUAL_INCOMING: u16 = 20;
 const DIVIDER_HEIGHT: u16 = 1;
 const HEADLINE_HEIGHT: u16 = 1;
@@ -93,20 +92,20 @@ impl ListHeights {
     }
 }
 
-/// Counts the queries that should always be listed: the running ones, and the one whose lookup is drawn.
+/// Counts the queries that should always be listed: those that are running, and a finished one whose lookup is drawn.
 pub(super) fn essential_queries(scene: &Scene, followed: Option<&Query>) -> u16 {
     to_u16(scene.state.queries.running_count() + usize::from(followed.is_some_and(|query| query.finished.is_some())))
 }
 
 /// Returns the lines that the list of queries may take from a diagram.
 pub(super) fn query_limit(scene: &Scene, area: Rect, followed: Option<&Query>) -> u16 {
-    let most = area.height / MIN_LINES_PER_QUERY;
+    let most = area.height / MIN_HEIGHT_DIVISOR;
     let height = if is_narrated(scene) {
         1
     } else if is_browsed(scene) {
         most
     } else {
-        (area.height / USUAL_LINES_PER_QUERY).max(essential_queries(scene, followed).min(most))
+        (area.height / USUAL_HEIGHT_DIVISOR).max(essential_queries(scene, followed).min(most))
     };
     height.max(1)
 }

@@ -9,9 +9,11 @@ use if_watch::Ipv4Net;
 use tokio::time::Instant;
 
 const FIRST_DELAY: Duration = Duration::from_secs(1);
-/// This is half of the shortest TTL in use, which is that of js-libp2p.
+/// A subnet is queried after this long without a query. It is half of the shortest TTL in use, that of js-libp2p, so
+/// announcements are renewed before they expire.
 const MAX_SILENCE: Duration = Duration::from_secs(60);
-/// All nodes have heard the same last query. The one that is due first spares the others theirs.
+/// All nodes count the silence from the same query. A random delay lets one of them query first, so that the others
+/// hear it and need not send their own.
 const MAX_JITTER: Duration = Duration::from_secs(2);
 
 /// The interfaces on which the group was joined, other than loopback, each with its next query.
@@ -47,7 +49,8 @@ impl ExtraQueries {
         self.0.values().map(|interface| interface.due).min()
     }
 
-    /// The first extra query is never postponed, because a machine also hears those of its queries that the network loses.
+    /// Postpones the next query on the sender's subnet, unless it is the first. A machine hears its own queries even if
+    /// the network has lost them, so the first is always sent.
     pub(super) fn on_query_heard(&mut self, sender: Ipv4Addr, now: Instant) {
         for interface in self.0.values_mut() {
             if interface.has_queried && interface.network.contains(&sender) {
