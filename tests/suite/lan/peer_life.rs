@@ -161,7 +161,8 @@ fn peer_whose_bucket_is_full_joins_once() {
     }
     rejected.wait_for_glyphs(&explorer, [Some('●'); 3]);
     let screen = explorer.contents();
-    assert!(screen.matches(&format!("({}) joined", rejected.name)).count() <= 1, "{screen}");
+    let (panes, _) = screen.split_once("╭ Command").expect("the window has a Command pane");
+    assert!(panes.matches(&format!("({}) joined", rejected.name)).count() <= 1, "{screen}");
 }
 
 mod slow {
