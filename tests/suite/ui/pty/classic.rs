@@ -25,7 +25,7 @@ const ALONE: [&str; 7] = [
     "✗ get 123: not found. NO_PEERS",
     "✗ put: missing value (usage: put KEY VALUE)",
     "✗ put 123: kept here only. NO_PEERS. The value will be sent as soon as a server is reachable",
-    "✓ get 123: 123456789 (found here)",
+    "! get 123: 123456789 (found here)",
     "✗ provide 234: noted here only. NO_PEERS. The announcement will be sent as soon as a server is reachable",
     "✓ providers 234: this peer (OWN_ID)",
     "✗ get 234: not found. NO_PEERS",
@@ -69,7 +69,7 @@ fn assert_piped(args: &[&str], results: [&str; 7]) {
     assert_eq!(output.status.code(), Some(1));
     let stdout = stdout_text(&output);
     let lines: Vec<&str> = stdout.lines().filter(|line| !line.starts_with("  ")).collect();
-    assert_eq!(lines, results.map(|result| result.replace('✓', "ok:").replace('✗', "not ok:")));
+    assert_eq!(lines, results.map(|result| result.replace(['✓', '!'], "ok:").replace('✗', "not ok:")));
 }
 
 fn assert_typed(args: &[&str], ready: &str, results: [&str; 7]) {

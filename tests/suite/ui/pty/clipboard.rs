@@ -26,17 +26,17 @@ fn start_with_stand_in(script: &str, variables: &[(&str, &str)]) -> (Terminal, T
 }
 
 #[test]
-fn clipboard_program_gets_the_id_and_then_the_address() {
+fn clipboard_program_gets_the_address_and_then_the_id() {
     let (mut session, folder) = start_with_stand_in("cat > copied; echo NOISE; echo NOISE >&2", &[]);
-    session.type_keys(key::F5);
+    session.run("id", "/memory/");
+    session.type_keys("=");
+    session.wait_for("copied the address of this node");
+    let address = read_file(&folder, "copied");
+
     session.type_keys("=");
     session.wait_for("copied the ID of this node");
     let id = read_file(&folder, "copied");
     session.assert_shows(&id);
-
-    session.type_keys("=");
-    session.wait_for("copied the address of this node");
-    let address = read_file(&folder, "copied");
     assert!(address.ends_with(&format!("/p2p/{id}")), "{address}");
     session.assert_hides("NOISE");
     session.quit();
@@ -47,7 +47,7 @@ fn hanging_clipboard_program_neither_blocks_nor_counts_as_success() {
     let (mut session, _folder) = start_with_stand_in("exec sleep 60", &[]);
     session.type_keys(key::F5);
     session.type_keys("=");
-    session.wait_for("asked the terminal to copy the ID of this node");
+    session.wait_for("asked the terminal to copy the notice");
     session.type_keys(key::ESC);
     session.wait_for("Routing table");
     session.quit();
