@@ -262,6 +262,23 @@ fn lookup_may_leave_behind_only_the_peers_that_were_slow() {
 }
 
 #[test]
+fn bootstrap_may_end_a_bucket_refresh_early_but_not_its_first_lookup() {
+    let bootstrap = |responders: &[usize]| {
+        let mut log = LookupLog::new("bootstrap", &[0, 1]).requests(&[0, 1]).empty_responses(responders);
+        for bucket_key in ["first", "second"] {
+            log = log.requests(&[0]);
+            log.last_event()["key"] = json!({"text": bucket_key});
+        }
+        log
+    };
+    let rules = |violations: Vec<Violation>| violations.into_iter().map(|found| found.rule).collect::<Vec<_>>();
+
+    assert_eq!(bootstrap(&[0, 1]).violations(RuleSet::Libp2p), []);
+    assert_eq!(rules(bootstrap(&[0]).violations(RuleSet::Libp2p)), ["ended_early"]);
+    assert_eq!(rules(bootstrap(&[0, 1]).violations(RuleSet::Paper)), ["ended_early"; 2]);
+}
+
+#[test]
 fn lookup_that_starts_during_an_eviction_may_use_either_peer() {
     let evict_1_for_0 = |mut log: LookupLog| {
         log.push(json!({
