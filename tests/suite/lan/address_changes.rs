@@ -127,3 +127,28 @@ fn node_that_loses_a_listen_address_bootstraps() {
     roamer.wait_for("interface_down");
     assert_eq!(roamer.wait_for("query_started")["kind"], "bootstrap");
 }
+
+/// The second interface keeps the machine online, so that the first bootstrap starts, and fails for lack of a route.
+#[test]
+fn node_bootstraps_again_when_its_lost_address_is_replaced() {
+    let Some(lan) = super::create_lan(2) else { return };
+    let server = Laptop::start(&lan, 1, &["--no-mdns", "--listen", "/ip4/10.99.0.1/tcp/4001"]);
+    server.wait_for("listening");
+    lan.run_ip(2, &["addr", "add", "10.98.0.2/24", "dev", "lan"]);
+    let mut roamer =
+        Laptop::start(&lan, 2, &["--no-mdns", "--listen", "/ip4/0.0.0.0/tcp/4001", "--peer", "10.99.0.1:4001"]);
+    roamer.wait_for("query_finished");
+    // Without any connection, kad would bootstrap by itself when it gains an address.
+    let neighbor = Laptop::start(&lan, 2, &["--no-mdns", "--mode", "client", "--peer", "127.0.0.1:4001"]);
+    neighbor.wait_for("identified");
+    roamer.run("wait 2s");
+
+    lan.run_ip(2, &["addr", "del", "10.99.0.2/24", "dev", "lan"]);
+    assert_eq!(roamer.wait_for("query_finished")["answered"], 0);
+    lan.run_ip(2, &["addr", "add", "10.99.0.77/24", "dev", "lan"]);
+    let address_gained = roamer.wait_for("interface_up");
+    let bootstrap = roamer.wait_for("query_started");
+    assert_eq!(bootstrap["kind"], "bootstrap");
+    let delay = bootstrap["t"].as_f64().zip(address_gained["t"].as_f64()).map(|(started, gained)| started - gained);
+    assert!(delay.is_some_and(|seconds| seconds < 30.0), "the failed bootstrap has put this one off: {delay:?}");
+}

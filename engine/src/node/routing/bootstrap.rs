@@ -98,12 +98,26 @@ impl FullBucketRefreshes {
 #[derive(Default)]
 pub(in crate::node) struct Rejoin {
     is_needed: bool,
-    last_started_at: Option<Instant>,
+    /// Whether an address was lost, and none has been gained since.
+    awaits_address: bool,
+    /// The latest rejoin and its start, unless it has reached nobody.
+    latest: Option<(QueryId, Instant)>,
 }
 
 impl Rejoin {
     pub(in crate::node) fn request(&mut self) {
         self.is_needed = true;
+    }
+
+    /// Requests a rejoin for a lost address, and another for the address that replaces it.
+    pub(in crate::node) fn on_address_change(&mut self, is_up: bool) {
+        self.is_needed |= !is_up || self.awaits_address;
+        self.awaits_address = !is_up;
+    }
+
+    /// Lets the next rejoin start at once if `query` was the last one, and no peer has responded to it.
+    pub(in crate::node) fn on_unanswered(&mut self, query: QueryId) {
+        self.latest.take_if(|(latest, _)| *latest == query);
     }
 
     /// Starts the bootstrap if it is due and can reach anyone. This needs no timer, because upkeep wakes a regular node
@@ -120,13 +134,13 @@ impl Rejoin {
 
         self.is_needed = false;
         // This fails if the table is empty, in which case kad bootstraps as soon as it has a peer.
-        if ctx.kad().bootstrap().is_ok() {
+        if let Ok(query) = ctx.kad().bootstrap() {
             info!(target: log_target::ROUTING, node = %ctx.local_peer_id, "rejoining after sleep or a lost address");
-            self.last_started_at = Some(Instant::now());
+            self.latest = Some((query, Instant::now()));
         }
     }
 
     fn is_due(&self) -> bool {
-        self.is_needed && self.last_started_at.is_none_or(|last| last.elapsed() >= MIN_REJOIN_INTERVAL)
+        self.is_needed && self.latest.is_none_or(|(_, started_at)| started_at.elapsed() >= MIN_REJOIN_INTERVAL)
     }
 }
