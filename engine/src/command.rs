@@ -23,7 +23,9 @@ pub use demo::{DemoCommand, KeySelector, Newcomers, NodeSelector, PlainKey};
 pub use error::ParseError;
 pub use format::{format_argument, format_key};
 pub use interpretation::{Interpretation, NameMatch};
-pub use parse::{TypedKey, free_text_warning, full_width_hint, interpret, is_pacing_line, parse, parse_key, typed_key};
+pub use parse::{
+    TypedKey, free_text_warning, full_width_hint, interpret, is_pacing_line, parse, parse_key, to_half_width, typed_key,
+};
 pub use pasted::{has_command, strip_decorations};
 pub use spec::{
     CommandSpec, Effect, Group, Needs, OptionSpec,

@@ -9,7 +9,7 @@ use clap::{
 
 use super::{Arguments, rerun::shell_quote, values::suggest_listen_address};
 use kadscope_engine::{
-    command::{CommandSpec, command_for_line, format_argument, full_width_hint},
+    command::{CommandSpec, command_for_line, format_argument, full_width_hint, to_half_width},
     dht::name,
     format::escape_unsafe_chars,
 };
@@ -21,11 +21,13 @@ pub(super) fn suggest_command_line(error: clap::Error, args: &[OsString]) -> cla
     {
         return with_tip(error, log_tip(args));
     }
-    if let Some(hint) = refused_word(&error).and_then(full_width_hint) {
-        return with_tip(error, hint);
-    }
     let typed: Option<Vec<String>> = args.iter().map(|arg| arg.to_str().map(str::to_owned)).collect();
     let Some(typed) = typed else { return error };
+    if let Some(hint) = refused_word(&error).and_then(full_width_hint)
+        && Arguments::command().try_get_matches_from(typed.iter().map(|arg| to_half_width(arg))).is_ok()
+    {
+        return with_tip(error, hint);
+    }
     let mut corrected = correct_ports(&typed);
     // `--demo` would take the dash for its node count.
     if let Some(index) = corrected.windows(2).position(|pair| pair == ["--demo", "-"]) {

@@ -41,7 +41,7 @@ fn explain_full_width(line: &str, error: &ParseError, context: Context) -> Optio
     let word = line.get(error.span.clone())?;
     let hint = full_width_hint(word)?;
     let mut corrected = line.to_owned();
-    corrected.replace_range(error.span.clone(), &word.chars().map(to_half_width).collect::<String>());
+    corrected.replace_range(error.span.clone(), &to_half_width(word));
     let is_still_refused = parse_strict(&corrected, context).is_err_and(|other| other.span.start == error.span.start);
     let message = if is_still_refused { format!("{error} ({hint})") } else { hint };
     Some(ParseError::new(error.span.clone(), message))
@@ -49,17 +49,19 @@ fn explain_full_width(line: &str, error: &ParseError, context: Context) -> Optio
 
 /// Returns a sentence that gives the ASCII form of a word, if the word has a full-width character.
 pub fn full_width_hint(word: &str) -> Option<String> {
-    let ascii: String = word.chars().map(to_half_width).collect();
+    let ascii = to_half_width(word);
     let [typed, plain] = [word, &ascii].map(sanitize_input);
     (ascii != word).then(|| format!("`{typed}` has a full-width character; its ASCII form is `{plain}`"))
 }
 
-fn to_half_width(character: char) -> char {
+/// Replaces the full-width forms of ASCII characters with those characters.
+pub fn to_half_width(text: &str) -> String {
     let offset = u32::from('！') - u32::from('!');
-    match character {
+    let convert = |character: char| match character {
         '！'..='～' => char::from_u32(u32::from(character) - offset).unwrap_or(character),
         _ => character,
-    }
+    };
+    text.chars().map(convert).collect()
 }
 
 /// Parses a key as `providers` does, which accepts all of its forms.

@@ -47,6 +47,13 @@ fn refused_argument_with_a_full_width_character_is_given_in_ascii() {
 }
 
 #[test]
+fn full_width_character_is_not_blamed_if_the_ascii_form_is_refused_too() {
+    let message = stderr_text(&run_kadscope(&["--demo", "3", "-c", "put", "a", "a，b"], &[]));
+    assert_contains(&message, "a，b");
+    assert!(!message.contains("full-width"), "{message}");
+}
+
+#[test]
 fn help_says_that_a_key_in_hex_is_hashed_too() {
     let output = run_kadscope(&["--demo", "2"], &["help key"]);
     assert_contains(
