@@ -160,8 +160,8 @@ pub(super) struct Options {
     #[arg(long, value_name = "DUR", value_parser = parse_duration)]
     #[arg(help_heading = help::KADEMLIA)]
     pub(super) republish: Option<Duration>,
-    /// Maximum number of values that a node stores. The same limit applies to keys with provider records
-    /// [default: 1024]
+    /// Number of values at which a node refuses those of peers. It may still put as many of its own. The same limit
+    /// applies to keys with provider records [default: 1024]
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u32).range(1..))]
     #[arg(help_heading = help::KADEMLIA)]
     pub(super) max_records: Option<u32>,

@@ -387,8 +387,8 @@ async fn full_store_reports_limit_and_remedy() {
         ),
         (
             "provide c",
-            "provide c: nothing sent, because this node's store is full (limit: provider records for 2 keys, \
-             including its own); restart with a larger --max-records",
+            "provide c: nothing sent, because this node's store is full (limit: provider records for 2 keys); \
+             restart with a larger --max-records",
         ),
     ] {
         assert_refused(&mut node, line, expected).await;

@@ -139,9 +139,7 @@ impl Queries {
         }
 
         let max_records = ctx.config.max_records;
-        let limit = format!(
-            "(limit: provider records for {max_records} keys, including its own); restart with a larger --max-records"
-        );
+        let limit = format!("(limit: provider records for {max_records} keys); restart with a larger --max-records");
         let started = self.start_command_query(ctx, command_id, |kad| {
             kad.start_providing(record_key(key)).map_err(|_| store_error_reply(kad, "provide", key, &limit))
         });
