@@ -135,6 +135,7 @@ impl Copies<'_> {
             provider => names::pointee(self.scene, provider),
         };
         let pointers: Vec<PeerId> = self.pointers().copied().collect();
+        let is_provided = self.providers.with(Provision::Active).next().is_some();
         match (self.evidence, &pointers[..]) {
             (Evidence::Sent, _) => {
                 format!("Your announcement was sent to {}.", self.describe_closest_holders(closer_faults))
@@ -142,12 +143,12 @@ impl Copies<'_> {
             (_, []) if self.is_storing => "The announcement has not reached another node yet.".to_owned(),
             (_, []) => format!("No other node is known to point to {pointee}."),
             (_, [only]) if *only == local_peer => format!("This node points to {pointee}."),
-            _ if self.spans_all_peers() => self.describe_pointer_count(pointers.len()),
+            _ if is_provided && self.spans_all_peers() => self.describe_pointer_count(pointers.len()),
             _ => self.describe_close_pointers(&pointee, closer_faults),
         }
     }
 
-    /// Returns whether every known peer that could hold the record is among the closest, so that the word says nothing.
+    /// Returns whether every known peer is among the closest or gone, so that the word "closest" says nothing.
     fn spans_all_peers(&self) -> bool {
         let state = self.scene.state;
         let mut servers = state.peers.iter().filter(|peer| peer.can_store());
@@ -155,6 +156,7 @@ impl Copies<'_> {
         !self.scene.knows_all_nodes()
             && state.crawls.latest.is_none()
             && self.closest.iter().all(is_known)
+            && state.peers.iter().all(|peer| peer.is_server != Some(false))
             && servers.all(|peer| self.closest.contains(&peer.id))
     }
 

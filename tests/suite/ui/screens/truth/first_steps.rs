@@ -132,6 +132,30 @@ async fn headline_and_tree_count_the_same_peers() {
 }
 
 #[tokio::test]
+async fn peers_that_still_point_to_a_former_provider_do_not_know_that_it_has_stopped() {
+    let (bob, carol) = (join(&[], |_| {}).await, join(&[], |_| {}).await);
+    let mut alice = join(&[&bob, &carol], |_| {}).await;
+    alice.run_ok("provide film").await;
+    alice.run_ok("copies --providers film").await;
+    alice.run_ok("unprovide film").await;
+    alice.wait_for_state(|state| state.records.is_empty()).await;
+
+    let f6 = draw(&world_of(&alice).with_pane(Pane::Nodes)).text();
+    assert_shows(line_with(&f6, "You no longer provide “film”."), "Both known peers pointed to you");
+}
+
+#[tokio::test]
+async fn client_does_not_count_as_a_peer_without_a_copy() {
+    let bob = join(&[], |_| {}).await;
+    let mut alice = join(&[&bob], |_| {}).await;
+    let _carol = join(&[&alice], |config| config.mode = kadscope_engine::command::ModeChoice::Client).await;
+    alice.wait_for_state(|state| state.peers.iter().any(|peer| peer.is_server == Some(false))).await;
+    alice.run_ok("put foo bar").await;
+
+    assert_hides(&draw(&world_of(&alice).with_pane(Pane::Nodes)).text(), "of the 2 known peers");
+}
+
+#[tokio::test]
 async fn lone_node_warns_in_both_panes_and_draws_no_empty_axis() {
     let mut alice = join(&[], |_| {}).await;
     alice.run_err("put foo bar").await;
