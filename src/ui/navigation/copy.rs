@@ -6,7 +6,9 @@ use crate::ui::{Page, Row, Ui, action::Effect, lists::rows::record_key, status_m
 use kadscope_engine::{
     command::{Listing, format_key},
     dht::{Key, Multiaddr, PeerId, Way, hex, is_reachable_from_outside, strip_peer_id},
+    format::format_session_time,
     state::{DemoNetwork, Notice, Query, State},
+    time_of_day,
 };
 
 /// Something that can be copied.
@@ -56,7 +58,7 @@ impl Ui {
                 return self.copy_peer(peer, previous_peer == Some(peer), state, demo);
             }
             Subject::OwnAddress => return Some(self.copy_own_address(previous_peer.is_some(), state)),
-            Subject::Notice(notice) => ("notice".to_owned(), demo.render(&notice.kind.message())),
+            Subject::Notice(notice) => ("notice".to_owned(), notice_text(notice, state, demo)),
             Subject::RecordKey(key) => ("record's key".to_owned(), format_key(key, state.chosen_ids())),
             Subject::QueryTarget(query) => (format!("key of query {}", query.id), query.key.to_string()),
             Subject::QueryResult(query) => {
@@ -134,6 +136,12 @@ impl Ui {
             _ => None,
         }
     }
+}
+
+/// Returns the text of a notice. A time in it is given by the clock, if that is known.
+fn notice_text(notice: &Notice, state: &State, demo: &DemoNetwork) -> String {
+    let format_time = |at| state.wall_clock_at(at).map_or_else(|| format_session_time(at), time_of_day::format_time);
+    demo.render(&notice.kind.message().with_time(|at| format!("at {}", format_time(at))))
 }
 
 fn row_subject(row: Row, state: &State) -> Option<Subject<'_>> {
