@@ -53,7 +53,7 @@ pub(super) fn explain(scene: &Scene, topic: Topic) -> Explanation {
         }
         Topic::Pane(Pane::Nodes) | Topic::Crawl => crawl(),
         Topic::Pane(Pane::Records) => records(),
-        Topic::Pane(Pane::Requests) => requests(),
+        Topic::Pane(Pane::Requests) => requests(scene),
         Topic::Table => remote_table(),
         Topic::Copies => copies(),
     }
@@ -108,7 +108,11 @@ fn tree_notes(scene: &Scene) -> Vec<&'static str> {
         notes.push("Where names do not fit, nodes form a pile, with their number on top.");
     }
     if !scene.knows_all_nodes() {
-        notes.push("The tree has only the peers that your node knows, and `crawl` finds more.");
+        notes.push(if scene.suggests_commands() {
+            "The tree has only the peers that your node knows, and `crawl` finds more."
+        } else {
+            "The tree has only the peers that the node knows."
+        });
     }
     notes
 }
@@ -216,16 +220,20 @@ fn records() -> Explanation {
     }
 }
 
-fn requests() -> Explanation {
+fn requests(scene: &Scene) -> Explanation {
+    let mut notes = vec![
+        "Response times leave out connecting. A request is attempted when its dial starts, and sent only once there is a connection. ADD_PROVIDER has no response. Direct requests, such as ask and crawl, do not count as sent.",
+    ];
+    if scene.state.traffic.is_some() {
+        notes.push("Bytes are those of all protocols since the start, and are updated every five seconds.");
+    }
     Explanation {
         title: "Reading the requests",
         answer: Answer::new(
             "The graph has incoming requests above its line, and outgoing ones below.",
             "Failures are drawn over the outgoing ones.",
         ),
-        notes: vec![
-            "Response times leave out connecting. A request is attempted when its dial starts, and sent only once there is a connection. ADD_PROVIDER has no response. Direct requests, such as ask and crawl, do not count as sent.",
-        ],
+        notes,
         keys: &[(";", "all, incoming or outgoing requests, or the totals")],
     }
 }
