@@ -170,7 +170,7 @@ pub(super) fn draw_failures(canvas: &mut Canvas, area: Rect, scene: &Scene) {
 pub(super) fn draw_top_senders(canvas: &mut Canvas, area: Rect, scene: &Scene) {
     let inside = draw_ranking_panel(canvas, area, scene, "Top senders");
     let senders = scene.state.requests.top_senders(ranking_start(scene), inside.height.into());
-    let label = |peer| Label::short(scene, peer).fit(usize::from(inside.width) / 2);
+    let label = |peer| Label::short(scene, peer).fit(usize::from(inside.width) * 2 / 3);
     let bars: Vec<Bar> = senders.iter().map(|(peer, count)| Bar { label: label(peer), count: *count as u64 }).collect();
     draw_bars(canvas, area, inside, scene, &bars, scene.theme.accent);
 }
