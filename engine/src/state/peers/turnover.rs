@@ -6,7 +6,8 @@ use kadscope_tap::internal::push_bounded;
 
 use crate::dht::{Direction, PeerId, Timestamp};
 
-const MAX_ENTRIES: usize = 100;
+/// More than a routing table holds, so that an outage is counted in full.
+const MAX_ENTRIES: usize = 1_000;
 /// The peers that a node meets this soon after its start, or after a snapshot, were there before.
 const DISCOVERY_TIME: Duration = Duration::from_secs(2);
 /// A large handover takes several exchanges, which follow each other within this time.
