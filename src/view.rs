@@ -221,7 +221,6 @@ fn draw_all_panes(canvas: &mut Canvas, areas: &Areas, pane_areas: &PaneAreas, sc
 
 /// Draws a screen whose body is one page or one pane.
 fn draw_single_body(canvas: &mut Canvas, areas: &Areas, scene: &Scene) {
-    let areas = &if notices::lacks_row_for_turnover(scene, areas) { areas.with_taller_console() } else { *areas };
     let room = areas.body.union(areas.console);
     let overlay = Overlay::at_bottom(scene, room, (room.height / 3).max(MIN_OVERLAY_HEIGHT).min(room.height));
     let body = overlay.as_ref().map_or(areas.body, |overlay| overlay.area_above(areas.body));

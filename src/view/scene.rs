@@ -3,6 +3,8 @@
 mod hidden;
 mod session;
 
+use std::time::{Duration, SystemTime};
+
 use super::theme::Theme;
 use crate::script::guess::Guess;
 use crate::ui::{Spotlight, Ui};
@@ -21,6 +23,8 @@ use kadscope_engine::{
 
 pub(super) const MAX_SMALL_NETWORK: usize = 16;
 const NODES_PER_STEP: usize = 4;
+/// An older time of day could be taken for today's.
+const MAX_AGE_FOR_CLOCK: Duration = Duration::from_secs(12 * 60 * 60);
 
 /// Everything that a frame is drawn from.
 #[derive(Clone, Copy)]
@@ -99,14 +103,19 @@ impl<'a> Scene<'a> {
         self.state.changes_since(query, holders, self.ui.oracle(self.demo), self.now)
     }
 
-    /// Formats a past moment as the time of day, such as `11:35:02`, or as its age if the clock is unknown.
+    /// Returns the clock at a past moment, if it is known and needs no date.
+    pub(super) fn recent_clock(&self, at: Timestamp) -> Option<SystemTime> {
+        self.state.wall_clock_at(at).filter(|_| self.now.since(at) < MAX_AGE_FOR_CLOCK)
+    }
+
+    /// Formats a past moment as the time of day, such as `11:35:02`, or else as its age.
     pub(super) fn format_time(&self, at: Timestamp) -> String {
-        self.state.wall_clock_at(at).map_or_else(|| format_ago(at, self.now), time_of_day::format_time)
+        self.recent_clock(at).map_or_else(|| format_ago(at, self.now), time_of_day::format_time)
     }
 
     /// Like [`Self::format_time`], but for use in a sentence: `at 11:35:02` or `5 min ago`.
     pub(super) fn format_when(&self, at: Timestamp) -> String {
-        let preposition = if self.state.wall_clock_at(at).is_some() { "at " } else { "" };
+        let preposition = if self.recent_clock(at).is_some() { "at " } else { "" };
         format!("{preposition}{}", self.format_time(at))
     }
 

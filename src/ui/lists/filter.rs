@@ -38,7 +38,7 @@ pub(crate) struct Filter<'a> {
 
 impl<'a> Filter<'a> {
     pub(crate) fn new(pattern: &'a str, state: &'a State, demo: &'a DemoNetwork) -> Self {
-        Self { pattern, terms: terms(pattern).map(|term| Term::new(term, state, demo)).collect() }
+        Self { pattern, terms: terms(pattern).map(|term| Term::new(term, term != pattern, state, demo)).collect() }
     }
 
     fn matches(&self, is_match: impl Fn(&Term<'a>) -> bool) -> bool {
@@ -74,6 +74,8 @@ impl<'a> Filter<'a> {
 /// A whole pattern, or one of its words.
 struct Term<'a> {
     pattern: &'a str,
+    /// Whether this is a short word of a longer pattern. Otherwise, `no referrals` would match every `FIND_NODE`.
+    needs_whole_word: bool,
     /// The key that the pattern would stand for in a command, such as the multihash of a CID.
     key: Option<Key>,
     /// The demo node that the pattern would stand for in a command. With 4-bit IDs, for example, `1010` is `n10`.
@@ -85,9 +87,18 @@ struct Term<'a> {
 }
 
 impl<'a> Term<'a> {
-    fn new(pattern: &'a str, state: &'a State, demo: &'a DemoNetwork) -> Self {
+    fn new(pattern: &'a str, is_word: bool, state: &'a State, demo: &'a DemoNetwork) -> Self {
+        let needs_whole_word = is_word && pattern.len() <= 2 && pattern.bytes().all(|byte| byte.is_ascii_alphabetic());
         let key = if pattern.is_empty() { None } else { parse_key(pattern, state.chosen_ids()) };
-        Self { pattern, key, node: demo.peer_by_name(pattern), state, demo, peer_matches: RefCell::default() }
+        Self {
+            pattern,
+            needs_whole_word,
+            key,
+            node: demo.peer_by_name(pattern),
+            state,
+            demo,
+            peer_matches: RefCell::default(),
+        }
     }
 
     fn matches_peer(&self, peer: &Peer) -> bool {
@@ -217,6 +228,10 @@ impl<'a> Term<'a> {
     }
 
     fn matches_text(&self, text: &str) -> bool {
+        if self.needs_whole_word {
+            let mut words = text.split(|character: char| !character.is_alphanumeric());
+            return words.any(|word| word.len() == self.pattern.len() && matches_filter(self.pattern, word));
+        }
         matches_filter(self.pattern, text)
     }
 

@@ -124,6 +124,10 @@ impl ListOrders {
         self.notices.reverse_if_needed(notices);
     }
 
+    pub fn has_changes_by_time(self) -> bool {
+        self.changes.column == ChangeColumn::Time
+    }
+
     /// Sorts routing table changes, which must be passed newest first.
     pub fn sort_changes(self, changes: &mut [&(Timestamp, RoutingChange)], demo: &DemoNetwork) {
         match self.changes.column {

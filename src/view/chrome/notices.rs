@@ -17,8 +17,7 @@ use crate::{
     view::{
         Scene,
         widgets::{
-            areas::Areas,
-            canvas::{Canvas, padded, split_top, to_u16},
+            canvas::{Canvas, split_top, to_u16},
             frame, line, names,
             notice::{NoticeMark, marked_lines, notice_lines},
             text,
@@ -33,7 +32,7 @@ use kadscope_engine::{
 /// Draws the notices into `area`, which may be inside `frame`.
 ///
 /// The line about peers gets the first row if the newest message can spare it, and otherwise the frame's bottom border.
-/// If there is only one row and no frame, it goes to whichever is newer.
+/// Without a frame, that row goes to whichever is newer.
 pub(super) fn draw(canvas: &mut Canvas, area: Rect, frame: Option<Rect>, scene: &Scene) {
     let mut area = area;
     if let Some(turnover) = TurnoverLine::new(scene) {
@@ -42,7 +41,7 @@ pub(super) fn draw(canvas: &mut Canvas, area: Rect, frame: Option<Rect>, scene: 
             feedback(scene, area.width.into(), 1).is_empty()
                 && shown_notices(scene).next().is_none_or(|notice| notice.at < turnover.at)
         };
-        if has_spare_row(scene, area) || (frame.is_none() && area.height == 1 && is_newest()) {
+        if has_spare_row(scene, area) || (frame.is_none() && area.height > 0 && is_newest()) {
             let (row, rest) = split_top(area, 1);
             canvas.render_widget(line, row);
             area = rest;
@@ -51,11 +50,6 @@ pub(super) fn draw(canvas: &mut Canvas, area: Rect, frame: Option<Rect>, scene: 
         }
     }
     draw_messages(canvas, area, scene);
-}
-
-/// Returns whether the console needs another row for the line about peers.
-pub(crate) fn lacks_row_for_turnover(scene: &Scene, areas: &Areas) -> bool {
-    !areas.is_console_framed && TurnoverLine::new(scene).is_some() && !has_spare_row(scene, padded(areas.notices()))
 }
 
 /// Returns whether the feedback and the newest notice leave a row of `area` free.

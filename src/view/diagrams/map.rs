@@ -93,8 +93,8 @@ fn lead_with_crawl(scene: &Scene, answer: Answer, query: Option<&Query>) -> Answ
         return answer;
     }
     let found = format_peer_count(summary.counts.discovered);
-    let headline = format!("The crawl found {found}, and reached {}.", summary.counts.reachable);
-    Answer::new(headline, answer.headline)
+    let reached = summary.counts.reachable;
+    Answer { headline: format!("The crawl found {found}, and reached {reached}. {}", answer.headline), ..answer }
 }
 
 /// Draws the answer's headline, its explanation if there is room, and the tree below them. Returns the legend.

@@ -47,7 +47,8 @@ pub(crate) fn write(page: &mut PageWriter, scene: &Scene, filter: ChangeFilter) 
         return page.paragraph(&format!("No change matches “{pattern}”. Press Esc to clear the filter."));
     }
 
-    let rows: Vec<(Timestamp, String)> = if pattern.is_empty() && filter.peer.is_none() {
+    let is_foldable = pattern.is_empty() && filter.peer.is_none() && scene.ui.orders().has_changes_by_time();
+    let rows: Vec<(Timestamp, String)> = if is_foldable {
         folded_rows(scene, &changes).collect()
     } else {
         changes.iter().map(|(at, change)| (*at, format_change(scene, *at, change))).collect()
@@ -56,6 +57,10 @@ pub(crate) fn write(page: &mut PageWriter, scene: &Scene, filter: ChangeFilter) 
         page.lines.extend(row_lines(scene, *at, description, page.width));
     }
 
+    if rows.len() < changes.len() && !scene.hides.controls {
+        page.blank_line();
+        page.paragraph("Sort or filter the changes to list the peers that were turned away.");
+    }
     if rows.iter().any(|(_, description)| description.starts_with('~')) {
         page.blank_line();
         page.paragraph("~ marks an inferred change, since kad does not report dropped pending peers.");

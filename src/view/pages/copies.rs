@@ -57,6 +57,9 @@ pub(crate) fn write(page: &mut PageWriter, scene: &Scene, key: &Key, kind: Recor
     } else if kind == RecordKind::Value && last.copies.holder_count() > 0 {
         page.optional_field("since then", holders.describe_expired(scene.now));
     }
+    if scene.state.copy_history.is_unanswered(key, kind) {
+        page.field("now", "no peer responds");
+    }
     page.optional_field("new round", format_running_round(scene, key, kind));
     write_history(page, scene, rounds);
     if kind == RecordKind::Provider {

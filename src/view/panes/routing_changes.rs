@@ -55,7 +55,7 @@ pub(crate) fn format_change(scene: &Scene, at: Timestamp, change: &RoutingChange
 
 /// Wraps the text of a row beside its time.
 pub(crate) fn row_lines(scene: &Scene, at: Timestamp, description: &str, width: usize) -> Vec<Line<'static>> {
-    let has_clock = scene.state.wall_clock_at(at).is_some();
+    let has_clock = scene.recent_clock(at).is_some();
     let time_width = if has_clock { " 00:00:00".len() } else { " 59 min ago".len() };
     let time = format!("{:>time_width$}  ", scene.format_time(at));
     let lines = text::wrap(description, width.saturating_sub(time.len())).into_iter().map(Line::from).collect();

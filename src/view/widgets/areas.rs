@@ -21,7 +21,6 @@ const SQUEEZED_SIDE_HEIGHT: u16 = TABLE_OVERHEAD + 1;
 /// The smallest height of a console with a frame: two borders, two lines of notices and the prompt.
 const FRAMED_CONSOLE_HEIGHT: u16 = 5;
 const MIN_CONSOLE_HEIGHT: u16 = 2;
-const MIN_BODY_HEIGHT_TO_SPARE_ROW: u16 = 9;
 pub(crate) const FRAME_HEIGHT: u16 = 2;
 /// The rows of a pane that its frame and its column titles take.
 pub(crate) const TABLE_OVERHEAD: u16 = FRAME_HEIGHT + 1;
@@ -124,15 +123,6 @@ impl Areas {
         let (side, rest) = split_top(column, self.side.height - spare.min(needed - self.console.height));
         let (console, footer) = split_top(rest, needed);
         Self { side, console, footer, is_console_framed: false, ..self }
-    }
-
-    /// Moves a row from the body to the console below it, unless the body is short already.
-    pub(crate) fn with_taller_console(self) -> Self {
-        if self.body.height < MIN_BODY_HEIGHT_TO_SPARE_ROW {
-            return self;
-        }
-        let (body, row) = split_top(self.body, self.body.height - 1);
-        Self { body, console: self.console.union(row), ..self }
     }
 
     /// Returns the part of the console above the prompt.

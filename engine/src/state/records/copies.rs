@@ -86,10 +86,15 @@ impl CopyHistory {
         self.entries.iter().rev()
     }
 
+    /// Returns whether no peer has responded in the latest attempt, which may have ended before it became a round.
+    pub fn is_unanswered(&self, key: &Key, kind: RecordKind) -> bool {
+        self.unanswered.iter().any(|(other_key, other_kind)| other_key == key && *other_kind == kind)
+    }
+
     /// Notes whether any peer responded in a round. Returns whether that is a change.
     pub(in crate::state) fn set_answered(&mut self, key: &Key, kind: RecordKind, is_answered: bool) -> bool {
         let record = (key.clone(), kind);
-        let was_answered = !self.unanswered.contains(&record);
+        let was_answered = !self.is_unanswered(key, kind);
         self.unanswered.retain(|other| *other != record);
         if !is_answered {
             push_bounded(&mut self.unanswered, record, MAX_KEYS);

@@ -56,11 +56,14 @@ fn departure_is_shown_beside_the_result_at_every_size() {
         crash(&mut world, 71.0, 1);
         crash(&mut world, 85.0, 2);
 
-        for world in [world.clone(), world.with_pane(Pane::Requests)] {
+        for (world, is_full_width) in [(world.clone(), false), (world.with_pane(Pane::Requests), true)] {
             for (width, height) in SIZES {
                 let screen = world.screen(width, height);
-                assert_shows(&screen, "BEGIN");
-                assert_shows(&screen, "END");
+                let has_one_line = is_full_width && height == 15;
+                if !has_one_line {
+                    assert_shows(&screen, "BEGIN");
+                    assert_shows(&screen, "END");
+                }
                 assert_shows(line_with(&screen, "✗ lost"), "bob");
                 assert_hides(line_with(&screen, "✗ lost"), "/ip4/");
                 assert_eq!(screen.matches("✗ lost").count(), 1, "{screen}");
@@ -135,6 +138,9 @@ fn peers_that_are_turned_away_share_a_row_unless_they_are_searched_for() {
         assert_hides(&screen, "not added");
     }
 
+    let mut sorted = page.clone();
+    sorted.press(KeyCode::Char('>'));
+    assert_shows(&sorted.screen(120, 30), "not added to bucket");
     assert_shows(&page.with_filter("not added").screen(120, 30), "not added to bucket");
     let about_one = Page::RoutingChanges(ChangeFilter { peer: Some(id(20)), period: None });
     assert_shows(&world.with_page(about_one).screen(120, 30), "not added to bucket");
@@ -198,6 +204,7 @@ fn filter_finds_records_and_requests_by_the_words_in_their_rows() {
         (Pane::Records, "provided by", "provided by n12", "hello world"),
         (Pane::Records, "greeting world", "hello world", "provided by"),
         (Pane::Requests, "referral", "20 referrals", "stored"),
+        (Pane::Requests, "no referrals", "no referrals", "20 referrals"),
         (Pane::Requests, "greeting provider", "2 providers", "referral"),
     ] {
         let screen = world.clone().with_pane(list).with_filter(filter).screen(100, 24);
@@ -276,4 +283,14 @@ fn times_in_the_log_stay_apart_in_a_long_session() {
     add_result(&mut world, 1_000.0 * 3_600.0, "pong");
     world.now = timestamp(1_000.0 * 3_600.0);
     assert_shows(&world.with_page(Page::Notices).screen(120, 30), ":00  1000:00:00  ✓ pong");
+}
+
+#[test]
+fn change_of_another_day_has_its_age_instead_of_a_time_of_day() {
+    let mut world = class();
+    world.apply(0.0, Event::Clock { time: std::time::SystemTime::UNIX_EPOCH });
+    change(&mut world, 50.0, 1, Change::Removed, ChangeCause::Forgotten);
+    world.now = timestamp(50.0 + 20.0 * 3_600.0);
+    let screen = world.with_page(Page::RoutingChanges(ChangeFilter::default())).screen(120, 30);
+    assert_shows(line_with(&screen, "removed by `forget`"), "20 h ago");
 }

@@ -106,9 +106,26 @@ async fn result_stays_when_a_peer_leaves() {
     alice.wait_for_state(|state| state.peers.get(&peer).is_some_and(Peer::has_left)).await;
     for (width, height) in [(80, 24), (147, 15), (120, 30)] {
         let screen = world_of(&alice).with_pane(Pane::Requests).screen(width, height);
-        assert_shows(&screen, "acknowledged by 1 of 1");
         assert_shows(line_with(&screen, " left"), "bob");
+        let has_one_line = height == 15;
+        assert_eq!(screen.contains("acknowledged by 1 of 1"), !has_one_line, "{screen}");
     }
+}
+
+#[tokio::test]
+async fn page_of_copies_says_that_nobody_responds_any_more() {
+    let bob = join(&[], |_| {}).await;
+    let mut alice = join(&[&bob], |_| {}).await;
+    alice.run_ok("put color blue").await;
+    alice.run_ok("copies color").await;
+    let page = |node: &NodeHarness| {
+        draw(&world_of(node).with_page(Page::Copies { key: Key::new("color"), kind: RecordKind::Value })).text()
+    };
+    assert_hides(&page(&alice), "no peer responds");
+
+    bob.stop().await;
+    alice.run_err("copies color").await;
+    assert_shows(&page(&alice), "no peer responds");
 }
 
 #[tokio::test]
@@ -117,8 +134,10 @@ async fn crawl_leads_the_headline_until_the_next_query() {
     let mut alice = join(&[&bob], |_| {}).await;
     alice.run_ok("put color blue").await;
     alice.run_ok("crawl").await;
-    let f6 = draw(&world_of(&alice).with_pane(Pane::Nodes)).text();
-    assert_shows(line_with(&f6, "The crawl found 1 peer, and reached 1."), "“color”");
+    for (width, height) in [(80, 24), (200, 55)] {
+        let f6 = world_of(&alice).with_pane(Pane::Nodes).screen(width, height);
+        assert_shows(&f6, "The crawl found 1 peer, and reached 1. “color”");
+    }
 
     alice.run_ok("get color").await;
     let world = world_of(&alice).with_pane(Pane::Nodes);
