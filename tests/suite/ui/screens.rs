@@ -73,7 +73,7 @@ const WINDOW_SIZES: [Size; 5] = [(80, 24), (100, 30), (120, 40), (160, 48), (250
 const TEXT_CAPTURE: ScreenFormat = ScreenFormat::Text { diagram_only: false };
 
 /// The screens that test the layout, each with the second size at which it has a snapshot.
-const SECOND_SIZES: [(&str, Size); 21] = [
+const SECOND_SIZES: &[(&str, Size)] = &[
     ("tour-start", (147, 15)),
     ("main-done", (147, 15)),
     ("lan", (147, 15)),
@@ -95,6 +95,7 @@ const SECOND_SIZES: [(&str, Size); 21] = [
     ("records-busy", (80, 24)),
     ("requests-busy", (40, 12)),
     ("crawl-ended", (80, 24)),
+    ("zoomed", (160, 24)),
 ];
 
 struct Fixture {
