@@ -146,8 +146,16 @@ impl<'a> TableLayout<'a> {
     }
 
     fn empty(table: Table<'a>) -> Self {
-        let (named, name_columns) = (Vec::new(), Vec::new());
-        Self { table, number: 0, prefix: 0, slots: 0, count: 0, has_extra_columns: false, named, name_columns }
+        Self {
+            table,
+            number: 0,
+            prefix: 0,
+            slots: 0,
+            count: 0,
+            has_extra_columns: false,
+            named: Vec::new(),
+            name_columns: Vec::new(),
+        }
     }
 
     fn named_bucket(&self, cpl: u16) -> Option<&'a Bucket> {

@@ -133,7 +133,8 @@ async fn headline_and_tree_count_the_same_peers() {
 
 #[tokio::test]
 async fn peers_that_still_point_to_a_former_provider_do_not_know_that_it_has_stopped() {
-    let (bob, carol) = (join(&[], |_| {}).await, join(&[], |_| {}).await);
+    let bob = join(&[], |_| {}).await;
+    let carol = join(&[], |_| {}).await;
     let mut alice = join(&[&bob, &carol], |_| {}).await;
     alice.run_ok("provide film").await;
     alice.run_ok("copies --providers film").await;
