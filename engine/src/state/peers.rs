@@ -13,7 +13,7 @@ pub use peer::{Peer, PeerCondition, PeerStatus, source_label};
 
 use std::{
     cmp::Reverse,
-    collections::{BTreeSet, HashSet, hash_map::Entry},
+    collections::{BTreeSet, HashSet, VecDeque, hash_map::Entry},
     mem,
     ops::Bound,
     time::Duration,
@@ -33,6 +33,8 @@ use peer::{Role, Standing, serves_other_dht};
 /// The limit on stored peers, which exceeds the size of the public network and takes about 60 MB. Beyond it, a hidden
 /// peer is evicted, or else the last one in display order.
 pub const MAX_PEERS: usize = 120_000;
+/// The limit on [hidden](Peer::is_hidden) peers, of which a busy server meets one with every script that connects.
+const MAX_HIDDEN_PEERS: usize = 4_000;
 /// The number of peers that a filter checks on each side of the selection, so that a frame takes under a millisecond.
 pub const MAX_FILTERED_PEERS: usize = 4_000;
 /// The limit on protocols per peer. An identify message can carry more, but the list would be too long to read.
@@ -114,7 +116,8 @@ pub struct Peers {
     by_id: HashMap<PeerId, Peer>,
     by_suffix: HashMap<IdSuffix, Vec<PeerId>>,
     order: BTreeSet<SortKey>,
-    hidden: BTreeSet<PeerId>,
+    /// The hidden peers, starting with the one that has been hidden the longest.
+    hidden: VecDeque<PeerId>,
     counts: PeerCounts,
     /// The entries of the routing table. A table can be reported before its peers are.
     in_table: HashSet<PeerId>,
@@ -128,7 +131,7 @@ impl Peers {
             by_id: HashMap::default(),
             by_suffix: HashMap::default(),
             order: BTreeSet::new(),
-            hidden: BTreeSet::new(),
+            hidden: VecDeque::new(),
             counts: PeerCounts::default(),
             in_table: HashSet::new(),
         }
@@ -360,6 +363,8 @@ impl Peers {
             if peer.standing == Standing::Past {
                 peer.standing = Standing::New;
             }
+            // Dialing an entry of the routing table, as a check does, finds a peer that was there all along.
+            peer.has_joined |= peer.is_in_table && direction == Direction::Out;
             peer.status = PeerStatus::Connected;
             peer.direction = Some(direction);
             peer.last_seen = Some(now);
@@ -600,14 +605,14 @@ impl Peers {
             self.unindex(old);
         }
         if new.is_hidden {
-            self.hidden.insert(new.sort_key.id);
+            self.hidden.push_back(new.sort_key.id);
         } else {
             self.counts.add(new);
             self.order.insert(new.sort_key);
         }
 
-        if self.by_id.len() > MAX_PEERS
-            && let Some(last) = self.hidden.last().or(self.order.last().map(|key| &key.id))
+        if (self.by_id.len() > MAX_PEERS || self.hidden.len() > MAX_HIDDEN_PEERS)
+            && let Some(last) = self.hidden.front().or(self.order.last().map(|key| &key.id))
         {
             self.remove(*last);
         }
@@ -615,7 +620,9 @@ impl Peers {
 
     fn unindex(&mut self, class: Classification) {
         if class.is_hidden {
-            self.hidden.remove(&class.sort_key.id);
+            if let Some(index) = self.hidden.iter().position(|id| *id == class.sort_key.id) {
+                self.hidden.remove(index);
+            }
         } else {
             self.counts.subtract(class);
             self.order.remove(&class.sort_key);

@@ -267,6 +267,37 @@ mod tests {
     }
 
     #[test]
+    fn only_the_newest_visitors_are_remembered() {
+        let visitors: Vec<PeerId> = (0..5_000).map(|_| PeerId::random()).collect();
+        let mut state = state_with_servers(0, &[]);
+        for &peer in &visitors {
+            state.apply(&inbound_connection(peer), at_secs(1));
+            state.apply(&NodeEvent::Disconnected { peer, failure: Failure::ClosedThere }.into(), at_secs(1));
+        }
+        let remembered: Vec<PeerId> = state.peers.including_hidden().map(|peer| peer.id).collect();
+        assert!(remembered == visitors[1_000..], "{} visitors are remembered", remembered.len());
+    }
+
+    /// A late viewer has not seen the entry join.
+    #[test]
+    fn check_of_an_entry_is_not_news() {
+        let peer = PeerId::random();
+        let mut state = state_with_servers(0, &[peer]);
+        let buckets = vec![Bucket { cpl: 3, entries: vec![Entry { peer, connected: false }], pending: false }];
+        state.apply(&NodeEvent::RoutingTable { buckets }.into(), at_secs(1));
+        state.apply(&NodeEvent::PeerDiscovered { peer, via: Via::Mdns, addresses: Vec::new() }.into(), at_secs(1));
+
+        let protocols = vec![PROTOCOL.to_owned()];
+        for event in [
+            NodeEvent::Connected { peer, direction: Direction::Out, address: Multiaddr::empty() },
+            NodeEvent::Identified { peer, agent: String::new(), protocols, addresses: Vec::new() },
+        ] {
+            state.apply(&event.into(), at_secs(60));
+        }
+        assert_eq!(state.turnover.newest_first().next(), None);
+    }
+
+    #[test]
     fn routing_changes_include_lost_entries() {
         let peer = PeerId::random();
         let mut state = state_with_servers(0, &[peer]);
