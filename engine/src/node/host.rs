@@ -2,3 +2,4 @@
 
 pub(super) mod interfaces;
 pub mod open_files;
+pub(super) mod suspend;

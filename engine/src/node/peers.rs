@@ -14,6 +14,7 @@ mod pending_dials;
 mod redial;
 mod remembered;
 mod returned;
+mod table_keeper;
 mod warnings;
 
 pub(super) use connected_peer::{ConnectedPeer, ConnectionStatus, IdentifyInfo};
@@ -33,6 +34,7 @@ use libp2p::{
 use tokio::time::Instant;
 
 use super::{
+    Config,
     context::Context,
     listeners::Listeners,
     routing::{Routing, table},
@@ -48,12 +50,12 @@ use crate::{
 use addresses::AddressBook;
 use connections::Connections;
 use kept_peers::{DialedPeers, release_peer};
-use liveness::LivenessTracker;
 use mdns::{Mdns, MdnsEvent};
 use names::{Names, ResolvedName};
 use pending_dials::PendingDials;
 use redial::Redials;
 use remembered::RememberedPeers;
+use table_keeper::TableKeeper;
 use warnings::WarningState;
 
 /// What a node knows about other peers, apart from its routing table.
@@ -70,7 +72,8 @@ pub(super) struct Peers {
     redials: Redials,
     names: Names,
     remembered: RememberedPeers,
-    liveness: LivenessTracker,
+    /// This is `None` for a demo node.
+    table_keeper: Option<Box<TableKeeper>>,
     /// The mDNS listener, or `None` if mDNS is disabled.
     mdns: Option<Box<Mdns>>,
     warnings: WarningState,
@@ -104,6 +107,10 @@ pub(super) struct ClosedConnection<'a> {
 }
 
 impl Peers {
+    pub(super) fn new(config: &Config) -> Self {
+        Self { table_keeper: TableKeeper::new(config).map(Box::new), ..Self::default() }
+    }
+
     /// Waits for a message from mDNS or a name server, or until a redial is due. This method is cancel safe.
     pub(super) async fn next_event(&mut self) -> PeersEvent {
         tokio::select! {
@@ -158,7 +165,9 @@ impl Peers {
         self.on_member_connected(id, peer);
         self.remembered.on_connected(id);
         self.keep_if_wanted(ctx, peer);
-        self.on_peer_responded(ctx, routing, peer);
+        if let Some(keeper) = &mut self.table_keeper {
+            keeper.on_connected(connection);
+        }
 
         // Only the user's addresses can lack a peer ID. One that has an ID was reported when it was dialed.
         if endpoint.is_dialer() && peer_id_from_address(&address).is_none() {
@@ -221,19 +230,16 @@ impl Peers {
         routing.schedule_report();
     }
 
-    pub(super) fn on_ping_event(
-        &mut self,
-        ctx: &mut Context,
-        routing: &mut Routing,
-        ping::Event { peer, connection, result }: ping::Event,
-    ) {
+    pub(super) fn on_ping_event(&mut self, ctx: &mut Context, ping::Event { peer, connection, result }: ping::Event) {
         match result {
             Ok(rtt) => {
                 ctx.kademlia_mut().on_pong(peer, connection, rtt);
                 if let Some(connected) = self.connected.get_mut(&peer) {
                     connected.last_pong = Some(Instant::now());
                 }
-                self.on_peer_responded(ctx, routing, peer);
+                if let Some(keeper) = &mut self.table_keeper {
+                    keeper.on_pong(peer);
+                }
                 ctx.emit(NodeEvent::Rtt { peer, rtt });
             }
             Err(error) if is_ping_timeout(&error) => self.on_ping_timeout(ctx, peer, connection),

@@ -10,8 +10,8 @@ use std::time::Duration;
 pub struct Policy {
     /// Whether the node is part of a demo network, whose addresses say nothing about this machine's network.
     pub is_simulated: bool,
-    /// Whether the node does more than libp2p-kad would: it keeps the addresses that responses return, drops peers
-    /// that cannot be dialed, dates the values that it finds, and prepares its peers for its exit.
+    /// Whether the node does more than libp2p-kad would: it keeps the addresses that responses return, checks its
+    /// routing table, dates the values that it finds, and prepares its peers for its exit.
     pub extends_kad: bool,
     /// Whether the nodes of a demo network start with converged routing tables instead of bootstrapping.
     pub starts_settled: bool,
@@ -22,9 +22,9 @@ pub struct Policy {
     /// Whether a node that knows at least 20 peers after joining skips the second bootstrap, which kad scheduled while
     /// the node knew fewer.
     pub skips_second_bootstrap: bool,
-    /// The shortest time between two automatic refreshes of a full bucket, or `None` if it is never refreshed. Such a
-    /// refresh adds no peers, and only makes kad dial the oldest entry for each new peer.
-    pub full_bucket_refresh_interval: Option<Duration>,
+    /// Whether automatic bootstraps also refresh full buckets. Such a refresh adds no peers, and only makes kad dial
+    /// the oldest entry for each new peer.
+    pub refreshes_full_buckets: bool,
     /// Whether peers discovered through identify or mDNS are offered to full buckets.
     ///
     /// kad then dials the oldest entry, which sees this node as a new peer and dials its own oldest entry. If all nodes
@@ -62,7 +62,7 @@ impl Policy {
         bootstrap_interval: Some(Duration::from_secs(5 * 60)),
         refills_table: true,
         skips_second_bootstrap: true,
-        full_bucket_refresh_interval: Some(Duration::from_secs(60 * 60)), // as in the Kademlia paper
+        refreshes_full_buckets: false,
         offers_to_full_buckets: true,
         pending_timeout: Duration::from_secs(60),
         idle_timeout: Duration::from_secs(120),
@@ -83,7 +83,7 @@ impl Policy {
         bootstrap_interval: None,
         refills_table: true,
         skips_second_bootstrap: true,
-        full_bucket_refresh_interval: None,
+        refreshes_full_buckets: false,
         offers_to_full_buckets: false,
         pending_timeout: Duration::from_secs(10), // long enough for a dial, short enough for a user to wait
         // This must outlast kad's 10-second timeout for a peer. Otherwise, a `provide` that has waited for a silent
@@ -103,7 +103,7 @@ impl Policy {
         is_simulated: true,
         extends_kad: false,
         skips_second_bootstrap: false,
-        full_bucket_refresh_interval: Some(Duration::ZERO),
+        refreshes_full_buckets: true,
         max_kept_peers: 0,
         runs_upkeep: false,
         hands_over: false,

@@ -401,9 +401,6 @@ impl Queries {
         if is_bootstrap && !timed_out {
             bootstrap::on_finished(ctx);
         }
-        if answered == 0 {
-            routing.rejoin.on_unanswered(id);
-        }
 
         let query = self.ids.get(id);
         let observed_query = if ctx.is_observed() { query } else { None };

@@ -11,7 +11,6 @@ use tokio::time::Instant;
 
 use super::{context::Context, message_size::MAX_REPORTED_ADDRESSES, statistics::Statistic};
 use crate::dht::{Change, ChangeCause, Multiaddr, NodeEvent, PeerId, RoutingChange};
-use bootstrap::{FullBucketRefreshes, Rejoin};
 use changes::ChangeTracker;
 
 /// The shortest time between two reports of the whole table, unless a command has ended. Each change is reported at once.
@@ -20,8 +19,6 @@ const MIN_REPORT_INTERVAL: Duration = Duration::from_millis(500);
 /// What a node knows about its routing table beyond the table itself, which kad owns.
 #[derive(Default)]
 pub(super) struct Routing {
-    pub(super) refreshes: FullBucketRefreshes,
-    pub(super) rejoin: Rejoin,
     tracker: ChangeTracker,
     report_due: Option<Instant>,
     last_report: Option<Instant>,

@@ -6,7 +6,6 @@
 mod capacity;
 mod expiry;
 mod held;
-mod suspend;
 mod tombstones;
 mod versions;
 
@@ -29,7 +28,7 @@ use libp2p::{
     },
 };
 
-use super::{Config, RecordRules};
+use super::{Config, RecordRules, host::suspend::SuspendDetector};
 use crate::{
     data::{DataDir, SharedDataDir},
     dht::{
@@ -39,7 +38,6 @@ use crate::{
     event::{RecordKind, RecordName},
     time_of_day,
 };
-use suspend::SuspendDetector;
 use tombstones::Tombstones;
 
 /// The shortest TTL with which a value is worth sending. kad rounds it down to whole seconds.
@@ -77,7 +75,6 @@ impl ValueInfo {
 struct UpkeepState {
     changes: Vec<StoreChange>,
     suspend_detector: SuspendDetector,
-    was_suspended: bool,
     tombstones: Tombstones,
     /// When the restored records of other peers were saved.
     saved_at: Option<Version>,
@@ -143,7 +140,6 @@ impl Store {
                 changes: Vec::new(),
                 saved_at: None,
                 suspend_detector: SuspendDetector::new(),
-                was_suspended: false,
                 tombstones: Tombstones::new(config.max_records),
             })
         });

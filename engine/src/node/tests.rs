@@ -43,7 +43,7 @@ fn refreshes_farthest_bucket(node: &mut Node, trigger: Trigger) -> bool {
     };
     let id = started.expect("peers are known");
 
-    node.routing.refreshes.skip_unneeded(&mut node.ctx);
+    routing::bootstrap::skip_full_buckets(&mut node.ctx);
     assert!(node.ctx.kad().query(&id).is_some(), "the lookup of this node's own ID always runs");
     node.ctx.kademlia_mut().finish_lookup(id);
     node.drain_swarm_events();
@@ -59,6 +59,9 @@ async fn automatic_bootstrap_skips_full_buckets() {
     let mut node = node_with_full_buckets(Policy::DEMO).await;
     assert!(!refreshes_farthest_bucket(&mut node, Trigger::Automatic));
 
+    let mut regular = node_with_full_buckets(Policy::REGULAR).await;
+    assert!(!refreshes_farthest_bucket(&mut regular, Trigger::Automatic));
+
     let mut observed = node_with_full_buckets(Policy::DEMO).await;
     observed.attach_observer(Box::new(|_| {}));
     assert!(!refreshes_farthest_bucket(&mut observed, Trigger::Automatic));
@@ -72,46 +75,6 @@ async fn automatic_bootstrap_skips_full_buckets() {
 
     let mut plain = node_with_full_buckets(Policy::PLAIN_DEMO).await;
     assert!(refreshes_farthest_bucket(&mut plain, Trigger::Automatic));
-}
-
-#[tokio::test]
-async fn regular_node_refreshes_a_full_bucket_once_an_hour() {
-    const HALF_AN_HOUR: Duration = Duration::from_secs(30 * 60);
-
-    let mut node = node_with_full_buckets(Policy::REGULAR).await;
-    let count_refreshes =
-        |node: &mut Node| (0..4).filter(|_| refreshes_farthest_bucket(node, Trigger::Automatic)).count();
-    tokio::time::pause();
-    let mut counts = vec![count_refreshes(&mut node)];
-    for _ in 0..4 {
-        tokio::time::advance(HALF_AN_HOUR).await;
-        counts.push(count_refreshes(&mut node));
-    }
-
-    assert_eq!(counts, [0, 0, 1, 0, 1]);
-    assert!(refreshes_farthest_bucket(&mut node, Trigger::Command));
-}
-
-#[tokio::test]
-async fn rejoin_is_put_off_until_a_minute_after_the_last() {
-    let mut node = node_with_full_buckets(Policy::REGULAR).await;
-    let started_bootstraps = |node: &mut Node| {
-        let earlier = node.ctx.kad().iter_queries().count();
-        node.follow_up();
-        node.ctx.kad().iter_queries().count() - earlier
-    };
-    tokio::time::pause();
-    assert_eq!(started_bootstraps(&mut node), 0);
-
-    node.routing.rejoin.request();
-    assert_eq!(started_bootstraps(&mut node), 1);
-    node.routing.rejoin.request();
-    assert_eq!(started_bootstraps(&mut node), 0);
-
-    tokio::time::advance(Duration::from_secs(60)).await;
-    assert_eq!(started_bootstraps(&mut node), 1);
-    tokio::time::advance(Duration::from_secs(60)).await;
-    assert_eq!(started_bootstraps(&mut node), 0);
 }
 
 #[tokio::test]

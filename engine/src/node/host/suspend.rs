@@ -1,7 +1,6 @@
 //! Measures how long the machine was suspended.
 //!
-//! `Instant` stands still during a suspend on Linux and macOS. The values of a node that has slept would outlive their
-//! TTL, and its own would be renewed too late.
+//! `Instant` stands still during a suspend on Linux and macOS, but records expire and peers give up on the node.
 
 use std::time::{Duration, Instant, SystemTime};
 
@@ -11,20 +10,20 @@ use crate::time_of_day;
 const MIN_SUSPEND: Duration = Duration::from_secs(2);
 
 /// Compares the monotonic clock with the wall clock.
-pub(super) struct SuspendDetector {
+pub(in crate::node) struct SuspendDetector {
     instant: Instant,
     wall_clock: SystemTime,
 }
 
 impl SuspendDetector {
-    pub(super) fn new() -> Self {
+    pub(in crate::node) fn new() -> Self {
         Self { instant: Instant::now(), wall_clock: time_of_day::now() }
     }
 
     /// Returns the time that the monotonic clock has missed since the last call, if any.
     ///
     /// Setting the wall clock forward looks the same.
-    pub(super) fn check(&mut self) -> Option<Duration> {
+    pub(in crate::node) fn check(&mut self) -> Option<Duration> {
         let earlier = std::mem::replace(self, Self::new());
         let elapsed = self.wall_clock.duration_since(earlier.wall_clock).ok()?;
         // Reading the monotonic clock again keeps a stall between the two readings from counting as a suspend.

@@ -81,7 +81,9 @@ fn source_address_for(remote: IpAddr) -> Option<IpAddr> {
 impl Peers {
     /// Closes the connections of addresses that this machine has lost, and redials at once if it has gained one.
     pub(in crate::node) fn on_interface_changes(&mut self, ctx: &mut Context, changes: &[InterfaceChange]) {
-        self.liveness.clear_suspects();
+        if let Some(keeper) = &mut self.table_keeper {
+            keeper.on_interface_changes(&ctx.config, changes);
+        }
         if changes.iter().any(|change| change.is_up) {
             self.redials.make_all_due();
         }

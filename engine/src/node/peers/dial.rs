@@ -110,7 +110,6 @@ impl Peers {
         &mut self,
         ctx: &mut Context,
         listeners: &Listeners,
-        routing: &mut Routing,
         id: ConnectionId,
         peer: Option<PeerId>,
         error: &DialError,
@@ -161,7 +160,9 @@ impl Peers {
                 ctx.report_statistic(|| Statistic::DialFailed { peer, failure: failure.clone() });
             }
             ctx.emit(NodeEvent::DialFailed { peer, failure: failure.clone() });
-            self.evict_if_dead(ctx, listeners, routing, peer, error, &failure);
+        }
+        if let Some(peer) = peer {
+            self.suspect_entry(ctx, listeners, id, peer, error, &failure);
         }
     }
 
@@ -205,6 +206,17 @@ pub(super) fn dial_options(address: Multiaddr) -> DialOpts {
         }
         _ => DialOpts::from(address),
     }
+}
+
+/// Builds the options for dialing a known peer at `addresses` and wherever else the behaviours know it.
+///
+/// The dial uses a new port. If two nodes dialed each other from their listening ports at the same time, they would end
+/// up with a single TCP connection that both consider outbound.
+pub(super) fn redial_options(peer: PeerId, addresses: Vec<Multiaddr>, condition: PeerCondition) -> DialOpts {
+    // The swarm drops only exact duplicates, and the behaviours supply their addresses with the peer ID.
+    let addresses = addresses.into_iter().filter_map(|address| address.with_p2p(peer).ok()).collect();
+    let builder = DialOpts::peer_id(peer).condition(condition).addresses(addresses);
+    builder.extend_addresses_through_behaviour().allocate_new_port().build()
 }
 
 /// Returns whether retrying the same address is pointless after this failure.

@@ -2,7 +2,7 @@
 //!
 //! Bootstrap peers and peers announced by mDNS are dialed until they are reached. Peers in the routing table are
 //! redialed when their connection breaks. A crash looks like the close of an idle connection, which is routine in a
-//! large network, so a large table leaves it to the next query to find out. The delay depends on what happened:
+//! large network, so a table of over 64 peers leaves it to its checks and queries. The delay depends on what happened:
 //!
 //! | Event                                            | Next dial                                           |
 //! |--------------------------------------------------|-----------------------------------------------------|
@@ -19,13 +19,13 @@ use std::{
     time::Duration,
 };
 
-use libp2p::swarm::{ConnectionId, DialError, dial_opts::DialOpts};
+use libp2p::swarm::{ConnectionId, DialError, dial_opts::PeerCondition};
 use tokio::time::Instant;
 use tracing::info;
 
 use super::{
     ConnectedPeer, Peers,
-    dial::{classify_dial_error, dial_options, is_permanent_failure, self_dial_failure},
+    dial::{classify_dial_error, dial_options, is_permanent_failure, redial_options, self_dial_failure},
 };
 use crate::{
     dht::{ChangeCause, Direction, Failure, Multiaddr, NodeEvent, PeerId, Via, peer_id_from_address},
@@ -479,15 +479,7 @@ impl Peers {
             info!(target: log_target::DIAL, node = %ctx.local_peer_id, %peer, "redialing a lost peer");
         }
 
-        // The swarm drops only exact duplicates, and the behaviours supply their addresses with the peer ID.
-        let addresses = addresses.into_iter().filter_map(|address| address.with_p2p(peer).ok()).collect();
-        // Use a new port. If two nodes dialed each other from their listening ports at the same time, they would end up
-        // with a single TCP connection that both consider outbound.
-        let opts = DialOpts::peer_id(peer)
-            .addresses(addresses)
-            .extend_addresses_through_behaviour()
-            .allocate_new_port()
-            .build();
+        let opts = redial_options(peer, addresses, PeerCondition::DisconnectedAndNotDialing);
         let id = opts.connection_id();
         match ctx.swarm.dial(opts) {
             Ok(()) => {

@@ -35,14 +35,8 @@ impl Store {
     pub(in crate::node) fn count_suspended_time(&mut self) {
         let Some(upkeep) = &mut self.upkeep else { return };
         if let Some(missed) = upkeep.suspend_detector.check() {
-            upkeep.was_suspended = true;
             self.advance_clock(missed);
         }
-    }
-
-    /// Returns whether a suspend has been counted since the last call.
-    pub(in crate::node) fn take_was_suspended(&mut self) -> bool {
-        self.upkeep.as_mut().is_some_and(|upkeep| std::mem::take(&mut upkeep.was_suspended))
     }
 
     fn advance_clock(&mut self, missed: Duration) {
