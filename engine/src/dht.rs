@@ -19,8 +19,8 @@ pub use address::{
     AddressScope, Circuit, is_reachable_from_outside, is_safe_to_dial, peer_id_from_address, strip_peer_id,
 };
 pub use defaults::{
-    GREETING_DELAY, LAN_PROTOCOL, LISTEN_TIMEOUT, MAX_REPORTED_VALUE, PEER_TIMEOUT, REPLICATION_INTERVAL,
-    REPROVIDE_INTERVAL, STEP_TIMEOUT,
+    GREETING_DELAY, LAN_PROTOCOL, LISTEN_TIMEOUT, MAX_REPORTED_VALUE, MDNS_QUERY_INTERVALS, PEER_TIMEOUT,
+    REPLICATION_INTERVAL, REPROVIDE_INTERVAL, STEP_TIMEOUT,
 };
 pub use id_space::IdSpace;
 pub use kadscope_tap::{

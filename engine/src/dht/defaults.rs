@@ -1,6 +1,6 @@
 //! Default settings and timeouts of kadscope's nodes.
 
-use std::time::Duration;
+use std::{ops::Range, time::Duration};
 
 /// The DHT protocol that IPFS nodes use on private networks.
 pub const LAN_PROTOCOL: &str = "/ipfs/lan/kad/1.0.0";
@@ -8,6 +8,12 @@ pub const LAN_PROTOCOL: &str = "/ipfs/lan/kad/1.0.0";
 pub const LISTEN_TIMEOUT: Duration = Duration::from_secs(2);
 /// How long a server must stay connected before it gets values. A script that runs one command is gone by then.
 pub const GREETING_DELAY: Duration = Duration::from_secs(3);
+/// The range from which each node draws its interval between mDNS queries. Any response restarts the timers of all
+/// nodes, so with equal intervals and multicast that Wi-Fi delays, nearly all of them would query together.
+///
+/// With libp2p's default of five minutes, a program that starts later could go unnoticed for that long, because its own
+/// query does not announce it.
+pub const MDNS_QUERY_INTERVALS: Range<Duration> = Duration::from_secs(15)..Duration::from_secs(30);
 /// How long kad waits for a peer before it continues without it (`ClosestPeersIterConfig::peer_timeout`).
 pub const PEER_TIMEOUT: Duration = Duration::from_secs(10);
 /// How long a step of a paused query waits for the responses to the previous step. Without this limit, an unresponsive

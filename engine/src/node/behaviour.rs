@@ -4,7 +4,7 @@ mod autonat;
 mod boxed;
 mod keep_alive;
 
-use std::{io, num::NonZeroUsize, time::Duration};
+use std::{io, num::NonZeroUsize, ops::Range, time::Duration};
 
 use libp2p::{
     Multiaddr, PeerId, StreamProtocol, connection_limits,
@@ -19,7 +19,10 @@ use super::{
     Config, host::open_files, kademlia::Kademlia, message_size::MAX_RESPONSE_SIZE, store::Store,
     transport::ResolvedDials, upkeep::PeerKind, version_protocol, wire,
 };
-use crate::{command::ModeChoice, dht::agent};
+use crate::{
+    command::ModeChoice,
+    dht::{MDNS_QUERY_INTERVALS, agent},
+};
 use autonat::AutoNat;
 use boxed::Boxed;
 use keep_alive::KeepAlive;
@@ -27,9 +30,6 @@ use keep_alive::KeepAlive;
 pub(super) use autonat::{DIAL_REQUEST_PROTOCOL, DialBack};
 pub(super) use keep_alive::KeepReason;
 
-/// How often mDNS queries for peers once it has found one. With the default of five minutes, a program that starts
-/// later could go unnoticed for that long, because its own query does not announce it.
-pub(super) const MDNS_QUERY_INTERVAL: Duration = Duration::from_secs(15);
 /// Allows for one simultaneous dial from each side, plus two spare connections.
 pub(super) const MAX_CONNECTIONS_PER_PEER: u32 = 4;
 /// A busy server on the public network holds about this many connections. They use a few hundred MB at most.
@@ -65,7 +65,7 @@ pub(super) struct Behaviour {
 impl Behaviour {
     pub(super) fn new(config: &Config, resolved: ResolvedDials) -> io::Result<Self> {
         let me = config.identity.public().to_peer_id();
-        let mdns_config = mdns::Config { query_interval: MDNS_QUERY_INTERVAL, ..mdns::Config::default() };
+        let mdns_config = mdns::Config { query_interval: draw_mdns_query_interval(), ..mdns::Config::default() };
         let mdns = config.mdns.then(|| mdns::tokio::Behaviour::new(mdns_config, me)).transpose()?;
         // The cache is disabled because it would store loopback addresses of remote peers, which would then be dialed.
         let identify = identify_config(&config.identity, config.policy.runs_upkeep.then(|| fastrand::u32(..)))
@@ -187,11 +187,29 @@ fn build_kad(config: &Config) -> io::Result<kad::Behaviour<Store>> {
     Ok(kad)
 }
 
+fn draw_mdns_query_interval() -> Duration {
+    let Range { start, end } = MDNS_QUERY_INTERVALS;
+    start + end.saturating_sub(start).mul_f64(fastrand::f64())
+}
+
 /// Converts a mode to kad's representation, in which `None` selects the mode automatically.
 pub(super) fn to_kad_mode(choice: ModeChoice) -> Option<kad::Mode> {
     match choice {
         ModeChoice::Server => Some(kad::Mode::Server),
         ModeChoice::Client => Some(kad::Mode::Client),
         ModeChoice::Auto => None,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn nodes_do_not_query_mdns_in_step() {
+        let intervals: Vec<Duration> = (0..200).map(|_| draw_mdns_query_interval()).collect();
+        assert!(intervals.iter().all(|interval| MDNS_QUERY_INTERVALS.contains(interval)), "{intervals:?}");
+        assert!(intervals.iter().any(|interval| interval.as_secs() < 20), "{intervals:?}");
+        assert!(intervals.iter().any(|interval| interval.as_secs() >= 25), "{intervals:?}");
     }
 }

@@ -18,7 +18,7 @@ pub(crate) fn write(page: &mut PageWriter, scene: &Scene) {
     };
 
     page.paragraph(
-        "libp2p nodes use mDNS to find each other on a local network. About every 15 s, one node sends a query for \
+        "libp2p nodes use mDNS to find each other on a local network. Every 15 to 30 s, one node sends a query for \
          _p2p._udp.local, and the others respond with their addresses. The counts include all libp2p mDNS messages on \
          each interface, so queries from this machine may come from another program.",
     );

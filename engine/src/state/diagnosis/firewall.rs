@@ -6,14 +6,14 @@ use std::{fmt, net::IpAddr, time::Duration};
 use libp2p::multiaddr::Protocol;
 
 use crate::{
-    dht::{AddressScope, Failure, Multiaddr, PeerId, short_id},
+    dht::{AddressScope, Failure, MDNS_QUERY_INTERVALS, Multiaddr, PeerId, short_id},
     format::pluralize,
     state::{Peer, PeerStatus, State, peers::mdns::ReceivedAnnouncement},
 };
 
 /// A peer that has been silent for this long has missed two mDNS queries, and has probably stopped. Its announcement
 /// stays valid for several more minutes.
-const MAX_ANNOUNCEMENT_AGE: Duration = Duration::from_secs(40);
+const MAX_ANNOUNCEMENT_AGE: Duration = Duration::from_secs(2 * MDNS_QUERY_INTERVALS.end.as_secs() + 10);
 
 /// The peers that seem to be behind a firewall. The `Display` implementation explains the problem and its remedy.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -132,7 +132,10 @@ mod tests {
         state.apply(&NodeEvent::DialFailed { peer, failure: Failure::TimedOut }.into(), start);
         assert_eq!(state.firewall_diagnosis().map(|diagnosis| diagnosis.peer), Some(peer));
 
-        state.apply(&Event::Mdns(MdnsReport::default()), start.after(Duration::from_secs(45)));
+        state.apply(&Event::Mdns(MdnsReport::default()), start.after(Duration::from_secs(61)));
+        assert!(state.firewall_diagnosis().is_some(), "the peer may have missed only one query");
+
+        state.apply(&Event::Mdns(MdnsReport::default()), start.after(Duration::from_secs(75)));
         assert_eq!(state.firewall_diagnosis(), None);
     }
 }

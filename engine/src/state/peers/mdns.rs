@@ -30,7 +30,7 @@ pub struct MdnsState {
     pub announcements: BTreeMap<PeerId, ReceivedAnnouncement>,
     /// The ignored messages and when each last arrived, newest first.
     pub ignored: VecDeque<(IgnoredResponse, Timestamp)>,
-    /// When the latest report arrived. The node's own mDNS queries cause a report every 15 seconds.
+    /// When the latest report arrived. The node's own mDNS queries cause a report at least every 30 seconds.
     pub reported_at: Timestamp,
 }
 

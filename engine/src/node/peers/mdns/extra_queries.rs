@@ -13,8 +13,8 @@ const FIRST_DELAY: Duration = Duration::from_secs(1);
 /// announcements are renewed before they expire.
 const MAX_SILENCE: Duration = Duration::from_secs(60);
 /// All nodes count the silence from the same query. A random delay lets one of them query first, so that the others
-/// hear it and need not send their own.
-const MAX_JITTER: Duration = Duration::from_secs(2);
+/// hear it and need not send their own, even if an access point holds multicast back.
+const MAX_JITTER: Duration = Duration::from_secs(10);
 
 /// The interfaces on which the group was joined, other than loopback, each with its next query.
 #[derive(Default)]
@@ -74,7 +74,7 @@ impl ExtraQueries {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::node::behaviour::MDNS_QUERY_INTERVAL;
+    use crate::dht::MDNS_QUERY_INTERVALS;
 
     #[test]
     fn after_the_first_query_only_a_silent_subnet_is_queried() {
@@ -91,7 +91,7 @@ mod tests {
 
         let mut due = Vec::new();
         for _ in 0..10 {
-            now += MDNS_QUERY_INTERVAL;
+            now += MDNS_QUERY_INTERVALS.start;
             due.extend(queries.take_due(now));
             queries.on_query_heard(Ipv4Addr::new(172, 17, 0, 2), now);
         }

@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use tokio::time::Instant;
 
-use crate::node::behaviour::MDNS_QUERY_INTERVAL;
+use crate::dht::MDNS_QUERY_INTERVALS;
 
 /// libp2p-mdns has queried by then, so that no probe is sent where mDNS works.
 const FIRST_DELAY: Duration = Duration::from_secs(1);
@@ -40,7 +40,7 @@ impl Probe {
     pub(super) fn on_query_sent(&mut self, now: Instant) {
         self.sent = self.sent.saturating_add(1);
         if self.is_blocked() {
-            self.pause = MDNS_QUERY_INTERVAL.min(self.pause * 2);
+            self.pause = MDNS_QUERY_INTERVALS.start.min(self.pause * 2);
         }
         self.due = now + self.pause;
     }
@@ -63,7 +63,7 @@ mod tests {
         for _ in 0..10 {
             probe.on_query_sent(probe.due());
         }
-        assert_eq!(probe.pause, MDNS_QUERY_INTERVAL);
+        assert_eq!(probe.pause, MDNS_QUERY_INTERVALS.start);
     }
 
     #[test]

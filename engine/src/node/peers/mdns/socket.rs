@@ -22,8 +22,8 @@ use super::{
     probe::Probe,
 };
 use crate::{
-    dht::plain_error_message,
-    node::{behaviour::MDNS_QUERY_INTERVAL, timing::sleep_until_some},
+    dht::{MDNS_QUERY_INTERVALS, plain_error_message},
+    node::timing::sleep_until_some,
 };
 
 /// The mDNS multicast group (RFC 6762, section 3).
@@ -278,7 +278,7 @@ impl SocketTask {
     async fn query_loopback(&mut self) {
         if let Some(query) = &mut self.loopback_query {
             query.due = Instant::now() + query.pause;
-            query.pause = MDNS_QUERY_INTERVAL.min(query.pause * 2);
+            query.pause = MDNS_QUERY_INTERVALS.start.min(query.pause * 2);
             send_query(LOOPBACK.addr()).await;
         }
     }
