@@ -6,6 +6,7 @@
 mod address;
 pub mod agent;
 mod defaults;
+mod goodbye;
 pub mod id_space;
 pub mod name;
 mod network_size;
@@ -22,6 +23,7 @@ pub use defaults::{
     GREETING_DELAY, LAN_PROTOCOL, LISTEN_TIMEOUT, MAX_REPORTED_VALUE, MDNS_QUERY_INTERVALS, PEER_TIMEOUT,
     REPLICATION_INTERVAL, REPROVIDE_INTERVAL, STEP_TIMEOUT,
 };
+pub use goodbye::has_said_goodbye;
 pub use id_space::IdSpace;
 pub use kadscope_tap::{
     ALPHA, Bucket, Cause, Change, ChangeCause, Direction, Distance, EarlierChange, Entry, Failure, KEY_BITS, Key, Kind,

@@ -219,7 +219,9 @@ impl Peers {
 
         let was_kept = release_peer(ctx, peer);
         if let Some(connected) = connected {
-            if was_kept {
+            if connected.has_left(&failure) && !self.is_named(ctx, peer) && !self.redials.is_bootstrap(peer) {
+                self.redials.forget(peer);
+            } else if was_kept {
                 self.redial_kept_peer(ctx, peer, &connected, &failure);
             } else {
                 self.schedule_redial_after_disconnect(ctx, peer, &connected, &failure);

@@ -24,7 +24,7 @@ use crate::{
     command::MIN_PEER_SUFFIX_LEN,
     dht::{
         AgentQuirks, Bucket, Direction, Failure, GREETING_DELAY, Multiaddr, PeerId, Position, Timestamp, Via,
-        agent::Agent,
+        agent::Agent, has_said_goodbye,
     },
 };
 pub(super) use peer::{LEFT, is_goodbye};
@@ -41,9 +41,6 @@ pub const MAX_FILTERED_PEERS: usize = 4_000;
 const MAX_PROTOCOLS: usize = 64;
 /// Agent and protocol names from other peers are truncated to this length.
 const MAX_NAME_CHARS: usize = 120;
-
-/// A server that becomes a client and disconnects within this time has said goodbye. It may save its records first.
-const GOODBYE_WINDOW: Duration = Duration::from_secs(3);
 
 /// The shortest suffix of a peer ID that is accepted as the peer's name.
 type IdSuffix = [u8; MIN_PEER_SUFFIX_LEN];
@@ -404,9 +401,9 @@ impl Peers {
     }
 
     /// Returns whether a peer that has just disconnected has said goodbye, and if so, remembers it as a server.
-    pub(super) fn take_goodbye(&mut self, id: PeerId, dht_protocol: &str, now: Timestamp) -> bool {
+    pub(super) fn take_goodbye(&mut self, id: PeerId, failure: &Failure, dht_protocol: &str, now: Timestamp) -> bool {
         let stopped_at = self.get(&id).and_then(|peer| peer.stopped_serving_at);
-        stopped_at.is_some_and(|time| now.since(time) <= GOODBYE_WINDOW)
+        stopped_at.is_some_and(|time| has_said_goodbye(now.since(time), failure))
             && self.update(id, |peer| {
                 peer.stopped_serving_at = None;
                 peer.is_server = Some(true);

@@ -9,7 +9,7 @@ use super::net::Lan;
 use crate::common::{child::Process, identity::new_identity, temp_dir};
 
 pub(super) struct Laptop {
-    process: Process,
+    pub(super) process: Process,
     _identity_dir: TempDir,
 }
 

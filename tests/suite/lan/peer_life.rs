@@ -5,9 +5,10 @@ use std::{fs, thread, time::Duration};
 use kadscope_engine::dht::GREETING_DELAY;
 use serde_json::Value;
 
-use super::{create_lan, net::Lan};
+use super::{create_lan, laptop::Laptop, net::Lan};
 use crate::common::{
     child::Process,
+    process::{RunToEnd as _, stdout_text},
     terminal::{Terminal, key, pty_size},
     wait::wait_until,
 };
@@ -163,6 +164,27 @@ fn peer_whose_bucket_is_full_joins_once() {
     let screen = explorer.contents();
     let (panes, _) = screen.split_once("╭ Command").expect("the window has a Command pane");
     assert!(panes.matches(&format!("({}) joined", rejected.name)).count() <= 1, "{screen}");
+}
+
+#[test]
+fn peer_that_has_said_goodbye_is_not_dialed_again() {
+    let Some(lan) = create_lan(2) else { return };
+    let count_dials = || {
+        let mut command = lan.command(1, "awk");
+        command.args(["/^Tcp: [0-9]/ { print $6 }", "/proc/net/snmp"]);
+        stdout_text(&command.run_to_end().expect("failed to run awk"))
+    };
+    let mut alice = Laptop::start(&lan, 1, &[]);
+    let mut bob = Laptop::start(&lan, 2, &["--listen", "/ip4/10.99.0.2/tcp/0"]);
+    alice.wait_for("identified");
+    // The close of a younger connection would be taken for a rejection.
+    bob.run("wait 6s");
+
+    let dials = count_dials();
+    bob.process.send_line("quit");
+    alice.wait_for("disconnected");
+    alice.run("wait 2s");
+    assert_eq!(count_dials(), dials);
 }
 
 mod slow {

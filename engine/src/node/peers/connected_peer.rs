@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use tokio::time::Instant;
 
-use crate::dht::{AgentQuirks, Direction, Failure, Multiaddr};
+use crate::dht::{AgentQuirks, Direction, Failure, Multiaddr, has_said_goodbye};
 
 /// A peer counts as unresponsive if it has not responded to a ping for this long. libp2p sends the next ping 15 seconds
 /// after each response, and the remainder allows for a slow link.
@@ -45,6 +45,8 @@ pub(in crate::node) struct ConnectedPeer {
     pub(super) has_no_identify: bool,
     /// Whether the peer serves this DHT, once it has identified itself.
     pub(super) is_server: Option<bool>,
+    /// When the peer stopped serving this DHT, unless it serves it again.
+    stopped_serving_at: Option<Instant>,
     /// What the peer has reported through identify, stored for clients that borrow the connection.
     pub(in crate::node) identified: Option<IdentifyInfo>,
     /// The peer's listen addresses if it serves this node's protocol, and empty otherwise.
@@ -64,10 +66,26 @@ impl ConnectedPeer {
             last_pong: None,
             has_no_identify: false,
             is_server: None,
+            stopped_serving_at: None,
             identified: None,
             forgotten_addresses: None,
             server_addresses: Vec::new(),
         }
+    }
+
+    pub(super) fn set_is_server(&mut self, is_server: bool) {
+        // A peer repeats its goodbye on each of its connections.
+        if is_server {
+            self.stopped_serving_at = None;
+        } else if self.is_server == Some(true) {
+            self.stopped_serving_at = Some(Instant::now());
+        }
+        self.is_server = Some(is_server);
+    }
+
+    /// Returns whether the peer has quit, given why its last connection has ended.
+    pub(super) fn has_left(&self, failure: &Failure) -> bool {
+        self.stopped_serving_at.is_some_and(|time| has_said_goodbye(time.elapsed(), failure))
     }
 
     /// After that, a new connection means that the peer has lost the others, which this side may not notice for a while.

@@ -12,6 +12,7 @@
 //! | The peer is up, but soon closes again (as idle)  | After four times the previous delay                 |
 //! | A kept peer closes an idle connection            | Immediately                                         |
 //! | A kept peer closes it because it has too many    | As for a peer that soon closes again                |
+//! | A peer says goodbye                              | None, unless it is named or a bootstrap peer        |
 //! | A peer is evicted from a small table             | After one second, because the outage may be local   |
 
 use std::{

@@ -23,8 +23,7 @@ impl State {
     /// A peer that has said goodbye is lost at once, because it is no longer in the routing table and is not dialed.
     pub(in crate::state) fn on_disconnected(&mut self, peer: PeerId, failure: &Failure, now: Timestamp) -> bool {
         let has_changed = self.peers.on_disconnected(peer, failure.clone(), now);
-        let may_be_goodbye = self.reports_losses() && !matches!(failure, Failure::Idle(_) | Failure::ClosedHere);
-        if may_be_goodbye && self.peers.take_goodbye(peer, &self.session.protocol, now) {
+        if self.reports_losses() && self.peers.take_goodbye(peer, failure, &self.session.protocol, now) {
             self.record_turnover(peer, TurnoverKind::Left, now);
             self.routing_changes.on_left(peer);
             self.on_dial_failed(peer, &Failure::Other(LEFT.to_owned()), now);
@@ -263,6 +262,22 @@ mod tests {
             state.apply(&identified.into(), at_secs(0));
             state.apply(&NodeEvent::Disconnected { peer, failure: Failure::ClosedThere }.into(), at_secs(seconds));
             assert_eq!(state.peers.iter().count(), rows, "after {seconds} s");
+        }
+    }
+
+    #[test]
+    fn server_that_turns_into_a_client_has_left_if_it_is_gone_within_15_seconds() {
+        let cases =
+            [(11, Failure::TimedOut, true), (16, Failure::ClosedThere, false), (1, Failure::Unreachable, false)];
+        for (seconds, failure, has_left) in cases {
+            let peer = PeerId::random();
+            let mut state = state_with_servers(0, &[peer]);
+            let client =
+                NodeEvent::Identified { peer, agent: String::new(), protocols: Vec::new(), addresses: Vec::new() };
+            state.apply(&inbound_connection(peer), at_secs(2));
+            state.apply(&client.into(), at_secs(100));
+            state.apply(&NodeEvent::Disconnected { peer, failure }.into(), at_secs(100 + seconds));
+            assert_eq!(state.peers.get(&peer).is_some_and(Peer::has_left), has_left, "after {seconds} s");
         }
     }
 
