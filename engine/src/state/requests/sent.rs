@@ -74,11 +74,11 @@ impl SentRequests {
             |request: &SentRequest| request.query == rpc.query && request.kind == rpc.kind && request.peer == rpc.peer;
         let is_new = match rpc.phase {
             Phase::Dialing | Phase::Asked { after_dial: false } => true,
-            // A request can be dropped while its peer is being dialed.
+            // A request can be dropped while its peer is being dialed, or redialed after its connection has closed.
             Phase::NotSent => self
                 .newest_first()
                 .find(|request| is_same(request))
-                .is_none_or(|request| request.status != SentStatus::Dialing),
+                .is_none_or(|request| !matches!(request.status, SentStatus::Dialing | SentStatus::Waiting { .. })),
             _ => false,
         };
         if is_new {

@@ -48,6 +48,17 @@ fn connecting_and_waiting_are_timed_separately() {
     assert!(log.pending.is_empty());
 }
 
+/// The node redials when a connection closes under a request, and gives up if the lookup ends meanwhile.
+#[test]
+fn request_that_is_not_sent_again_counts_once() {
+    let mut log = RequestLog::default();
+    let peer = PeerId::random();
+    for phase in [REQUEST_SENT, Phase::NotSent] {
+        log.record(&rpc(Direction::Out, RpcKind::FindNode, phase, peer), at_millis(0));
+    }
+    assert_eq!(log.outbound.attempt_count(), 1);
+}
+
 #[test]
 fn failed_dials_count_as_attempts_but_not_as_requests() {
     let mut log = RequestLog::default();
