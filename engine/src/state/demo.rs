@@ -18,7 +18,10 @@ use std::{
     time::Duration,
 };
 
-use super::{State, filter::matches_filter};
+use super::{
+    State,
+    filter::{matches_filter, matches_word_start},
+};
 use crate::{
     command::{NodeSelector, parse_node_number},
     dht::{IdSpace, KEY_BITS, Key, PeerId, Position, StoredRecord, Timestamp, short_id},
@@ -160,9 +163,10 @@ impl DemoNode {
     pub fn matches_filter(&self, name: &str, filter: &str) -> bool {
         let role = self.role_label().unwrap_or_default();
         let reach = if self.role == NodeRole::Unreachable { "unreachable" } else { "" };
-        [&self.base58_id, name, self.state.text(), self.state.word(), role, reach]
-            .into_iter()
-            .any(|text| matches_filter(filter, text))
+        let words = [self.state.text(), self.state.word(), role, reach];
+        matches_filter(filter, &self.base58_id)
+            || matches_filter(filter, name)
+            || words.into_iter().any(|word| matches_word_start(filter, word))
     }
 }
 

@@ -13,9 +13,19 @@ pub fn matches_filter(filter: &str, text: &str) -> bool {
     }
 }
 
+/// Like [`matches_filter`], but the match must begin a word. This suits kadscope's own words, which a search for part of
+/// a key, such as `vid`, should not find in every "provided by".
+pub fn matches_word_start(filter: &str, text: &str) -> bool {
+    let is_inside_word = |start: usize| {
+        text[..start].ends_with(char::is_alphanumeric) && text[start..].starts_with(char::is_alphanumeric)
+    };
+    let mut starts = (0..=text.len()).filter(|start| text.is_char_boundary(*start) && !is_inside_word(*start));
+    starts.any(|start| text.get(start..start + filter.len()).is_some_and(|part| matches_filter(filter, part)))
+}
+
 /// Returns whether a row matches `pattern` as a whole, or else each of its words. `is_match` checks a row for one term.
 pub fn matches_row<'p>(pattern: &'p str, is_match: impl Fn(&'p str) -> bool) -> bool {
-    let has_words = pattern.trim().contains(char::is_whitespace);
+    let has_words = pattern.contains(char::is_whitespace);
     is_match(pattern) || (has_words && pattern.split_whitespace().all(is_match))
 }
 
@@ -40,6 +50,20 @@ fn contains_ignore_ascii_case(haystack: &[u8], needle: &[u8]) -> bool {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn word_is_found_only_from_its_start() {
+        for (filter, text, expected) in [
+            ("prov", "provided by", true),
+            ("vid", "provided by", false),
+            ("by", "provided by", true),
+            ("node", "FIND_NODE", true),
+            ("× not", "× not sent", true),
+            ("", "", true),
+        ] {
+            assert_eq!(matches_word_start(filter, text), expected, "{filter} in {text}");
+        }
+    }
 
     #[test]
     fn lowercase_filter_ignores_case() {

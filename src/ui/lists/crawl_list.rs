@@ -18,7 +18,7 @@ use kadscope_engine::{
     state::{
         DemoNetwork, State,
         crawl::{Crawl, CrawledPeer},
-        filter::{matches_filter, matches_row},
+        filter::{matches_filter, matches_row, matches_word_start},
     },
 };
 
@@ -91,11 +91,11 @@ impl<'a> CrawlList<'a> {
 
     /// Returns whether the filter occurs in the peer's ID, name, agent, reachability or failure.
     fn matches(&self, crawled: &CrawledPeer, filter: &str, demo: &DemoNetwork) -> bool {
-        matches_filter(filter, crawled.reachability.label())
-            || matches_filter(filter, crawled.reachability.word())
-            || matches_filter(filter, crawled.reachability.said())
-            || (crawled.peer == self.crawl.local_peer && matches_filter(filter, "this node"))
-            || crawled.failure.as_ref().is_some_and(|failure| matches_filter(filter, &failure.to_string()))
+        matches_word_start(filter, crawled.reachability.label())
+            || matches_word_start(filter, crawled.reachability.word())
+            || matches_word_start(filter, crawled.reachability.said())
+            || (crawled.peer == self.crawl.local_peer && matches_word_start(filter, "this node"))
+            || crawled.failure.as_ref().is_some_and(|failure| matches_word_start(filter, &failure.to_string()))
             || crawled.agent.is_some_and(|agent| matches_filter(filter, self.crawl.agents.get(agent)))
             || crawled.name.as_ref().is_some_and(|name| matches_filter(filter, name))
             || demo.name(&crawled.peer).is_some_and(|name| matches_filter(filter, &name))

@@ -17,7 +17,7 @@ use kadscope_engine::{
     format::{Message, format_bits},
     state::{
         DemoNetwork, Peer, PeerStatus, Query, State,
-        filter::{matches_filter, matches_row, terms},
+        filter::{matches_filter, matches_row, matches_word_start, terms},
         peers::{PeerCondition, source_label},
         records::{RecordEntry, format_record_origin},
         requests::SentStatus,
@@ -38,7 +38,10 @@ pub(crate) struct Filter<'a> {
 
 impl<'a> Filter<'a> {
     pub(crate) fn new(pattern: &'a str, state: &'a State, demo: &'a DemoNetwork) -> Self {
-        Self { pattern, terms: terms(pattern).map(|term| Term::new(term, term != pattern, state, demo)).collect() }
+        Self {
+            pattern,
+            terms: terms(pattern).map(|term| Term::new(term, Extent::new(term, pattern), state, demo)).collect(),
+        }
     }
 
     fn matches(&self, is_match: impl Fn(&Term<'a>) -> bool) -> bool {
@@ -71,11 +74,33 @@ impl<'a> Filter<'a> {
     }
 }
 
+/// How much of a word in a row a term has to cover.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Extent {
+    AnyPart,
+    Start,
+    WholeWord,
+}
+
+impl Extent {
+    /// A short word of a longer pattern matches only whole words, or else `no referrals` would match every `FIND_NODE`.
+    /// The last one may still be incomplete.
+    fn new(term: &str, pattern: &str) -> Self {
+        let is_short_word = term != pattern && term.len() <= 2 && term.bytes().all(|byte| byte.is_ascii_alphabetic());
+        if !is_short_word {
+            Self::AnyPart
+        } else if pattern.rsplit(char::is_whitespace).next() == Some(term) {
+            Self::Start
+        } else {
+            Self::WholeWord
+        }
+    }
+}
+
 /// A whole pattern, or one of its words.
 struct Term<'a> {
     pattern: &'a str,
-    /// Whether this is a short word of a longer pattern. Otherwise, `no referrals` would match every `FIND_NODE`.
-    needs_whole_word: bool,
+    extent: Extent,
     /// The key that the pattern would stand for in a command, such as the multihash of a CID.
     key: Option<Key>,
     /// The demo node that the pattern would stand for in a command. With 4-bit IDs, for example, `1010` is `n10`.
@@ -87,18 +112,9 @@ struct Term<'a> {
 }
 
 impl<'a> Term<'a> {
-    fn new(pattern: &'a str, is_word: bool, state: &'a State, demo: &'a DemoNetwork) -> Self {
-        let needs_whole_word = is_word && pattern.len() <= 2 && pattern.bytes().all(|byte| byte.is_ascii_alphabetic());
+    fn new(pattern: &'a str, extent: Extent, state: &'a State, demo: &'a DemoNetwork) -> Self {
         let key = if pattern.is_empty() { None } else { parse_key(pattern, state.chosen_ids()) };
-        Self {
-            pattern,
-            needs_whole_word,
-            key,
-            node: demo.peer_by_name(pattern),
-            state,
-            demo,
-            peer_matches: RefCell::default(),
-        }
+        Self { pattern, extent, key, node: demo.peer_by_name(pattern), state, demo, peer_matches: RefCell::default() }
     }
 
     fn matches_peer(&self, peer: &Peer) -> bool {
@@ -108,10 +124,10 @@ impl<'a> Term<'a> {
             || matches_decimal_id
             || self.demo.name(&peer.id).iter().chain(&peer.name).chain(&peer.agent).any(|text| self.matches_text(text))
             || self.matches_status_of(peer)
-            || self.matches_text(found_by(peer, self.demo))
+            || self.matches_own_words(found_by(peer, self.demo))
             || sources.any(|label| label.eq_ignore_ascii_case(self.pattern))
             || self.matches_address_of(peer)
-            || why_undialable(peer, self.state).is_some_and(|reason| self.matches_text(&reason))
+            || why_undialable(peer, self.state).is_some_and(|reason| self.matches_own_words(&reason))
             || self.matches_place_of(peer)
             || self.node == Some(peer.id)
     }
@@ -126,7 +142,7 @@ impl<'a> Term<'a> {
             peer.kademlia_protocol().filter(|_| peer.is_server == Some(false)),
             (peer.is_server == Some(false) && !peer.is_foreign_server).then_some("client"),
         ];
-        words.into_iter().flatten().any(|word| self.matches_text(word))
+        words.into_iter().flatten().any(|word| self.matches_own_words(word))
     }
 
     /// Matches a peer's bucket, or the start of its hash in a demo.
@@ -137,7 +153,7 @@ impl<'a> Term<'a> {
         let has_hashes = self.demo.exists() && self.demo.ids.is_none();
         let is_hash = has_hashes && self.pattern.len() >= MIN_HASH_BITS && self.pattern.starts_with(['0', '1']);
         (is_hash && format_bits(peer.position.bytes(), KEY_BITS).starts_with(self.pattern))
-            || (is_pending(&peer.id, peer.cpl, self.state) && self.matches_text("pending"))
+            || (is_pending(&peer.id, peer.cpl, self.state) && self.matches_own_words("pending"))
     }
 
     fn matches_address_of(&self, peer: &Peer) -> bool {
@@ -160,12 +176,14 @@ impl<'a> Term<'a> {
             (query.store_requests > 0).then_some(action),
             (query.failures > 0).then_some("failed"),
             (query.cause == Cause::Automatic).then_some("automatic"),
-            query.call.as_ref().and_then(|call| call.source.as_deref()),
         ];
-        words.into_iter().flatten().any(|word| self.matches_text(word))
+        let source = query.call.as_ref().and_then(|call| call.source.as_deref());
+        words.into_iter().flatten().any(|word| self.matches_own_words(word))
+            || source.is_some_and(|source| self.matches_text(source))
             || query.id.to_string() == self.pattern
             || self.matches_key(&query.key)
-            || query.format_result().is_some_and(|result| self.matches_message(&result))
+            || query.values.iter().any(|found| self.matches_bytes(value_prefix(&found.value)))
+            || query.format_result().is_some_and(|result| self.matches_result(&result))
     }
 
     fn matches_record(&self, record: &RecordEntry) -> bool {
@@ -178,8 +196,8 @@ impl<'a> Term<'a> {
             replacer.map(|_| "replaced by"),
             self.state.is_unsent(record).then_some("not sent"),
         ];
-        words.into_iter().flatten().any(|word| self.matches_text(word))
-            || self.matches_text(&format_record_origin(record.origin(), record.sender().map(|_| "")))
+        words.into_iter().flatten().any(|word| self.matches_own_words(word))
+            || self.matches_own_words(&format_record_origin(record.origin(), record.sender().map(|_| "")))
             || (provider.is_none() && self.pattern.trim_end_matches(" B").parse() == Ok(record.size))
             || self.matches_key(&record.identity.key)
             || record.value.as_deref().is_some_and(|value| self.matches_bytes(value_prefix(value)))
@@ -191,16 +209,28 @@ impl<'a> Term<'a> {
             ListedRequest::In(request) => request.reply.map(Reply::word),
             ListedRequest::Out(request) => matches!(request.status, SentStatus::Failed(_)).then_some("failed"),
         };
-        self.matches_text(request.kind().word())
-            || outcome.is_some_and(|word| self.matches_text(word))
-            || self.matches_text(&request.result(self.state, now).0)
+        self.matches_own_words(request.kind().word())
+            || outcome.is_some_and(|word| self.matches_own_words(word))
+            || self.matches_own_words(&request.result(self.state, now).0)
             || request.key(self.state).is_some_and(|key| self.matches_key(key))
             || self.matches_name(request.peer())
     }
 
+    /// Matches a notice, any part of which may be a typed line or a value.
     fn matches_message(&self, message: &Message) -> bool {
-        self.matches_text(&self.demo.render(&self.state.label_key_in(message)))
-            || message.key().is_some_and(|key| self.matches_key(key))
+        self.matches_text(&self.render(message)) || self.matches_subjects_of(message)
+    }
+
+    fn matches_result(&self, result: &Message) -> bool {
+        self.matches_own_words(&self.render(result)) || self.matches_subjects_of(result)
+    }
+
+    fn render(&self, message: &Message) -> String {
+        self.demo.render(&self.state.label_key_in(message))
+    }
+
+    fn matches_subjects_of(&self, message: &Message) -> bool {
+        message.key().is_some_and(|key| self.matches_key(key))
             || message.mentions().any(|(_, peer)| self.matches_name(&peer))
     }
 
@@ -228,11 +258,19 @@ impl<'a> Term<'a> {
     }
 
     fn matches_text(&self, text: &str) -> bool {
-        if self.needs_whole_word {
-            let mut words = text.split(|character: char| !character.is_alphanumeric());
-            return words.any(|word| word.len() == self.pattern.len() && matches_filter(self.pattern, word));
+        match self.extent {
+            Extent::AnyPart => matches_filter(self.pattern, text),
+            Extent::Start => matches_word_start(self.pattern, text),
+            Extent::WholeWord => {
+                let mut words = text.split(|character: char| !character.is_alphanumeric());
+                words.any(|word| word.len() == self.pattern.len() && matches_filter(self.pattern, word))
+            }
         }
-        matches_filter(self.pattern, text)
+    }
+
+    /// Matches a text that kadscope has written itself.
+    fn matches_own_words(&self, text: &str) -> bool {
+        self.matches_text(text) && matches_word_start(self.pattern, text)
     }
 
     fn matches_bytes(&self, bytes: &[u8]) -> bool {

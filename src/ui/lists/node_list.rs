@@ -24,7 +24,7 @@ use kadscope_engine::{
         DemoNetwork, Queries, Query, State,
         crawl::Crawl,
         demo::DistanceOrder,
-        filter::{matches_filter, matches_row, terms},
+        filter::{matches_filter, matches_row, matches_word_start, terms},
         queries::lookup::PeerStage,
     },
 };
@@ -310,7 +310,7 @@ impl<'a> NodeList<'a> {
     fn marked_as(&self, filter: &str, ui: &Ui, state: &State) -> HashSet<NodeIndex> {
         let demo = self.demo;
         let local_peer = &state.session.peer;
-        let is_asked = |words: &[&str]| !filter.is_empty() && words.iter().any(|word| matches_filter(filter, word));
+        let is_asked = |words: &[&str]| !filter.is_empty() && words.iter().any(|word| matches_word_start(filter, word));
         let is_cut_off = |index: &NodeIndex| demo.are_partitioned(&demo.nodes[*index].peer, local_peer);
 
         let mut nodes = HashSet::new();

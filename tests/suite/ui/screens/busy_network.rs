@@ -206,6 +206,8 @@ fn filter_finds_records_and_requests_by_the_words_in_their_rows() {
         (Pane::Requests, "referral", "20 referrals", "stored"),
         (Pane::Requests, "no referrals", "no referrals", "20 referrals"),
         (Pane::Requests, "greeting provider", "2 providers", "referral"),
+        (Pane::Requests, "provider g", "2 providers", "referral"),
+        (Pane::Records, "vid", "vid", "provided by"),
     ] {
         let screen = world.clone().with_pane(list).with_filter(filter).screen(100, 24);
         assert_shows(&screen, found);
