@@ -255,6 +255,7 @@ pub async fn run(
 /// A `be` command that waits for its node to join. Later orders are held back, because they are meant for that node.
 struct PendingSwitch {
     node_index: NodeIndex,
+    reason: Option<String>,
     command_id: CommandId,
     line: String,
     deadline: Instant,

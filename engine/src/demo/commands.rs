@@ -14,7 +14,7 @@ use crate::{
     event::{CommandId, CommandReply, Event, NetworkFaults, NodeIndex, ReplyDetail},
     format::{format_exact_duration, inflect},
     node,
-    state::demo::LifecycleState,
+    state::{demo::LifecycleState, notices::format_switch},
 };
 
 /// The message that reports a command's success, or the message that explains its refusal.
@@ -136,6 +136,7 @@ impl Network {
     ) -> Result<(), String> {
         let node_indices = self.resolve_nodes(std::slice::from_ref(selector)).map_err(with_prefix("be"))?;
         let node_index = node_indices[0];
+        let reason = self.explain_choice(selector, node_index);
         let line = format!("be {selector}");
         if use_disjoint_paths {
             self.enable_disjoint_paths(node_index).await.map_err(with_prefix(&line))?;
@@ -144,26 +145,33 @@ impl Network {
         if self.life(node_index) == LifecycleState::Waiting {
             let deadline = Instant::now() + JOIN_TIMEOUT;
             let demo = self.demo.subscribe();
-            let switch = PendingSwitch { node_index, command_id, line, deadline, demo };
+            let switch = PendingSwitch { node_index, reason, command_id, line, deadline, demo };
             if let Some(PendingSwitch { command_id, line, .. }) = self.pending_switch.replace(switch) {
                 self.finish_command(command_id, CommandReply::failed(format!("{line}: canceled by a later `be`")));
             }
             return Ok(());
         }
-        self.switch_to(node_index, command_id).await.map_err(with_prefix(&line))
+        self.switch_to(node_index, reason, command_id).await.map_err(with_prefix(&line))
     }
 
     /// Finishes a `be` command that waited for its node to join.
     pub(super) async fn complete_pending_switch(&mut self) {
-        let Some(PendingSwitch { node_index, command_id, line, .. }) = self.pending_switch.take() else { return };
-        let result = self.switch_to(node_index, command_id).await.map_err(with_prefix(&line));
+        let Some(PendingSwitch { node_index, reason, command_id, line, .. }) = self.pending_switch.take() else {
+            return;
+        };
+        let result = self.switch_to(node_index, reason, command_id).await.map_err(with_prefix(&line));
         if let Err(message) = result {
             self.finish_command(command_id, Err(message).into());
         }
     }
 
     /// Makes a node the observed one. On success, this also emits the result of the command.
-    async fn switch_to(&mut self, node_index: NodeIndex, command_id: CommandId) -> Result<(), String> {
+    async fn switch_to(
+        &mut self,
+        node_index: NodeIndex,
+        reason: Option<String>,
+        command_id: CommandId,
+    ) -> Result<(), String> {
         self.check_selectable(node_index)?;
         self.wake(node_index);
         self.sleep.keep_awake(node_index);
@@ -173,7 +181,7 @@ impl Network {
         self.observed.flush_delayed_results().await;
 
         let suffix = if self.plan.disjoint_path_nodes.contains(&node_index) { ", with disjoint paths" } else { "" };
-        let message = format!("switched to {}{suffix}", self.name(node_index));
+        let message = format_switch(&self.name(node_index), reason.as_deref()) + suffix;
         self.finish_command(
             command_id,
             CommandReply { detail: Some(ReplyDetail::NodeSelected(node_index)), ..CommandReply::ok(message) },
@@ -182,7 +190,7 @@ impl Network {
         // Any task that still holds the previous observer keeps reporting to the previous node's state.
         let observer = self.observers.observer_of(&self.plan.node_config(node_index).session_info());
         self.observed = ObservedNode::new(node_index, observer);
-        self.emit(Event::NodeSelected { name: node_index.to_string(), peer: self.plan.peer(node_index) });
+        self.emit(Event::NodeSelected { name: node_index.to_string(), peer: self.plan.peer(node_index), reason });
         self.attach_observer().await;
         Ok(())
     }

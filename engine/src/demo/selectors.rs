@@ -118,12 +118,9 @@ impl Network {
             NodeSelector::RandomHalf => self.choose_random(candidates, Amount::Percent(50)),
             NodeSelector::RandomPercent(percent) => self.choose_random(candidates, Amount::Percent(*percent)),
             NodeSelector::ByKey { selector: by_key, key } => {
-                let Target { holding, key } = match key {
-                    Some(key) => Target { holding: self.infer_holding(key), key: key.clone() },
-                    None => self.last_target.lock().clone().ok_or_else(|| {
-                        format!("{selector} selects nodes by the key of the last query; run a query first")
-                    })?,
-                };
+                let Target { holding, key } = self.target_of(key.as_ref()).ok_or_else(|| {
+                    format!("{selector} selects nodes by the key of the last query; run a query first")
+                })?;
                 match *by_key {
                     KeySelector::Holders(count) => self.choose_holders(holding, &key, Amount::Count(count)),
                     KeySelector::HalfOfHolders => self.choose_holders(holding, &key, Amount::Percent(50)),
@@ -142,6 +139,38 @@ impl Network {
                 None => Err(format!("{} is not a node in this demo network", short_id(peer))),
             },
         }
+    }
+
+    /// Returns the record that a selector refers to, which is that of the last query unless it has a key.
+    fn target_of(&self, key: Option<&Key>) -> Option<Target> {
+        match key {
+            Some(key) => Some(Target { holding: self.infer_holding(key), key: key.clone() }),
+            None => self.last_target.lock().clone(),
+        }
+    }
+
+    /// Says why a selector that depends on a key has chosen this one node, as in `the closest node to “color”`.
+    pub(super) fn explain_choice(&self, selector: &NodeSelector, chosen: NodeIndex) -> Option<String> {
+        let NodeSelector::ByKey { selector, key } = selector else { return None };
+        let Target { key, .. } = self.target_of(key.as_ref())?;
+        let name = truncate_chars(&format_key(&key, self.plan.config.id_space()), MAX_QUOTED_KEY_CHARS);
+        let name = if name.starts_with('"') { name } else { format!("“{name}”") };
+
+        // The selectors skip some running nodes, such as the observed one.
+        let demo = self.demo.borrow();
+        let is_first = |order: DistanceOrder| {
+            let mut nodes = demo.by_distance(key.position(), order, None);
+            nodes.find(|index| demo.nodes[*index].state == LifecycleState::Running) == Some(chosen)
+        };
+        Some(match selector {
+            KeySelector::Closest(_) if is_first(DistanceOrder::ClosestFirst) => format!("the closest node to {name}"),
+            KeySelector::Closest(_) => format!("the closest other node to {name}"),
+            KeySelector::Far(_) if is_first(DistanceOrder::FarthestFirst) => format!("the farthest node from {name}"),
+            KeySelector::Far(_) => format!("the farthest other node from {name} that has no copy"),
+            KeySelector::Holders(_) => format!("a holder of {name}"),
+            // No other selector is sure to choose a single node.
+            _ => return None,
+        })
     }
 
     fn resolve_range(&self, first: usize, last: usize) -> Result<Vec<NodeIndex>, String> {

@@ -229,7 +229,7 @@ impl EntryEncoder {
         let previous_peer = self.current_peer.replace(peer);
         if previous_peer.is_some_and(|previous| previous != peer) && !matches!(event, Event::NodeSelected { .. }) {
             let name = self.node_names.get(&peer).cloned().unwrap_or_default();
-            self.encode(&Event::NodeSelected { name, peer }, &Derived::Nothing);
+            self.encode(&Event::NodeSelected { name, peer, reason: None }, &Derived::Nothing);
         }
 
         let mut started_nodes = mem::take(&mut self.unannounced_nodes);
@@ -256,7 +256,7 @@ impl EntryEncoder {
     /// This happens when a node is already running at the start of a recording, but its event only arrives afterwards.
     fn track_nodes(&mut self, event: &Event) -> bool {
         match event {
-            Event::NodeSelected { name, peer } => {
+            Event::NodeSelected { name, peer, .. } => {
                 self.node_names.insert(*peer, name.clone());
             }
             Event::NodeStarted { name, peer, .. } => {

@@ -485,7 +485,7 @@ mod tests {
         let events = [
             Event::Node(NodeEvent::Session(SessionInfo::new(PeerId::random()))),
             Event::Caption(Caption::plain("1 of 2").into()),
-            Event::NodeSelected { name: "n5".to_owned(), peer: PeerId::random() },
+            Event::NodeSelected { name: "n5".to_owned(), peer: PeerId::random(), reason: None },
         ];
         for event in events {
             past.apply(event, Timestamp(1));

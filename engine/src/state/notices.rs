@@ -74,7 +74,7 @@ pub enum NoticeKind {
         /// `step` counts from the pause.
         lookup_step: Option<u16>,
     },
-    /// The user switched to the node with this name.
+    /// The user switched to this node. The text is from [`format_switch`].
     NodeSelected(String),
     /// Peers became unreachable, all for the same reason.
     PeersLost {
@@ -135,7 +135,6 @@ impl NoticeKind {
             Self::Stepped { step, request_count, lookup_step } => {
                 format_step(*step, *request_count, *lookup_step).into()
             }
-            Self::NodeSelected(name) => format!("switched to {name}").into(),
             Self::PeersLost { peers, failure } => format_lost_peers(peers, failure),
             Self::PeersReconnected { peers } => format_reconnected_peers(peers),
             Self::ValueReplaced { key_name, publisher, is_last } => {
@@ -146,7 +145,9 @@ impl NoticeKind {
             Self::PeerDiscovered(peer) => Message::from("mDNS discovered ") + format_peer(peer),
             Self::GuestJoined(peer) => Message::from("a guest joined: ") + *peer,
             Self::Listening(address) => format!("listening on {address}").into(),
-            Self::Turnover { text, .. } | Self::Success(text) | Self::Problem(text) => text.as_str().into(),
+            Self::NodeSelected(text) | Self::Turnover { text, .. } | Self::Success(text) | Self::Problem(text) => {
+                text.as_str().into()
+            }
             Self::NotPolled(duration) => {
                 format!("the program did not poll its swarm for {} s", duration.as_secs()).into()
             }
@@ -432,6 +433,14 @@ impl Notices {
 
     pub fn newest_first(&self) -> impl Iterator<Item = &Notice> {
         self.entries.iter().rev()
+    }
+}
+
+/// Formats the result of `be`.
+pub fn format_switch(name: &str, reason: Option<&str>) -> String {
+    match reason {
+        Some(reason) => format!("switched to {name}, {reason}"),
+        None => format!("switched to {name}"),
     }
 }
 

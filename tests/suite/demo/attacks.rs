@@ -50,7 +50,7 @@ async fn sybils_hide_values_stored_after_they_join() {
 
     let expected = "acknowledged by 4 of 4 peers, but all 4 are sybils, so no other node holds the record";
     network.assert_succeeds("put coffee black", expected).await;
-    network.run_ok("be far:1:coffee").await;
+    network.assert_succeeds("be far:1:coffee", ", the farthest node from “coffee”").await;
     network.assert_fails("get coffee", "The 4 closest peers that responded are sybils").await;
 
     network.assert_succeeds("sybils off", "stopped n120-n123").await;

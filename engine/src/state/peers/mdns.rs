@@ -156,7 +156,7 @@ mod tests {
     #[test]
     fn announcements_are_cleared_when_node_is_selected() {
         let (mut state, peer) = node_with_announced_peer();
-        let looking = Event::NodeSelected { name: "n0".to_owned(), peer: state.session.peer };
+        let looking = Event::NodeSelected { name: "n0".to_owned(), peer: state.session.peer, reason: None };
         state.apply(&looking, Timestamp(9_000_000));
         assert_eq!(state.mdns.announcements.len(), 0);
         assert_eq!(state.peers.announced_count(), 0);

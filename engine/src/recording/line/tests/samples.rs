@@ -615,7 +615,8 @@ fn demo_events() -> Vec<Event> {
     let name = || "n7".to_owned();
     let truth = GroundTruth { closest: vec![peer(2)], holders: vec![peer(3)], ..GroundTruth::default() };
     vec![
-        Event::NodeSelected { name: name(), peer: peer(2) },
+        Event::NodeSelected { name: name(), peer: peer(2), reason: None },
+        Event::NodeSelected { name: name(), peer: peer(2), reason: Some("a holder of “color”".to_owned()) },
         Event::NodeStarted { name: name(), peer: peer(2), decimal: false },
         Event::NetworkStarted(StartedNodes { first: NodeIndex(10_000), peers: vec![peer(2), peer(3)] }.into()),
         Event::NodeStopped { name: name(), peer: peer(2) },

@@ -125,7 +125,7 @@ fn copies_at_programs_that_ignore_ttl_do_not_count_as_expired() {
 #[test]
 fn expiry_is_unknown_after_unobserved_republish() {
     let select = |node: &mut State, seconds| {
-        node.apply(&Event::NodeSelected { name: "n0".to_owned(), peer: peer(0) }, at_secs(seconds));
+        node.apply(&Event::NodeSelected { name: "n0".to_owned(), peer: peer(0), reason: None }, at_secs(seconds));
     };
     let mut node = new_node();
     run_put(&mut node, 1, 10, 1..=4);
