@@ -161,7 +161,7 @@ impl Ui {
     }
 
     /// Selects a row of the top page, if the page has that row.
-    pub(super) fn select_page_row(&mut self, row: Row, line: Option<u16>, state: &State, demo: &DemoNetwork) {
+    pub(in crate::ui) fn select_page_row(&mut self, row: Row, line: Option<u16>, state: &State, demo: &DemoNetwork) {
         if self.page_rows(state, demo).contains(&row)
             && let Some(open) = self.navigation.pages.last_mut()
         {

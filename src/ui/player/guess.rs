@@ -4,7 +4,7 @@
 
 use crate::{
     script::guess::{Guess, GuessError},
-    ui::{Page, Script, Ui, action::Effect, node_command_effect},
+    ui::{Focus, Page, Script, Ui, action::Effect, lists::rows::Row, node_command_effect},
 };
 use kadscope_engine::{
     command::NodeCommand,
@@ -74,6 +74,17 @@ impl Ui {
         }
         self.stepping.guess = Some(guess.with_peers(peers));
         Some(node_command_effect(NodeCommand::Step { steps: 1 }))
+    }
+
+    /// Treats a peer whose name was typed as if it had been chosen with the arrow keys and Enter.
+    pub(in crate::ui) fn mark_typed_peer(&mut self, peer: PeerId, state: &State, demo: &DemoNetwork) -> Option<Effect> {
+        self.navigation.focus = Focus::Pane;
+        if !self.guess()?.choices.contains(&peer) {
+            let name = demo.shown_name(&peer);
+            return self.show_error(format!("{name} is not one of the choices; choose a peer with ↑ and ↓"));
+        }
+        self.select_page_row(Row::Peer(peer), None, state, demo);
+        self.toggle_mark(peer, state)
     }
 
     /// Marks or unmarks a peer. If the guess is already complete, starts the next one instead.

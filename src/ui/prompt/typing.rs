@@ -16,13 +16,14 @@ use crate::{
 use kadscope_engine::{
     command::{
         Command, CompletionSources, DemoCommand, Destination, DirectQuery, JumpTarget, Listing, NEEDS_DEMO_MESSAGE,
-        Needs, NodeCommand, SessionCommand, command_for_line, free_text_warning, has_command, strip_decorations,
+        NameMatch, Needs, NodeCommand, SessionCommand, command_for_line, free_text_warning, has_command,
+        strip_decorations,
     },
     dht::{Timestamp, short_id},
     event::{CommandReply, ReplyDetail},
     replay::{PlayerCommand, UNAVAILABLE_IN_REPLAY_MESSAGE},
     session::CommandOutcome,
-    state::{DemoNetwork, State, notices::NoticeKind, parse_command},
+    state::{DemoNetwork, State, notices::NoticeKind, parse_command, resolve_peer_name},
     time_of_day,
 };
 
@@ -129,6 +130,12 @@ impl Ui {
     /// Parses and runs the command line, or treats it as the answer to a quiz.
     fn run_command_line(&mut self, state: &State, demo: &DemoNetwork) -> Option<Effect> {
         let input = self.prompt.line();
+        if self.is_awaiting_mark()
+            && let NameMatch::One(peer) = resolve_peer_name(state, demo, input.trim())
+        {
+            self.prompt.clear();
+            return self.mark_typed_peer(peer, state, demo);
+        }
         if let Some(script) = &mut self.script
             && let Ok(number) = input.trim().parse()
         {
@@ -153,6 +160,10 @@ impl Ui {
             }
             Err(error) => {
                 self.prompt.reject(error, self.now);
+                if self.is_awaiting_mark() {
+                    // At the prompt, the arrow keys would browse the history instead of the choices.
+                    self.navigation.focus = Focus::Pane;
+                }
                 return None;
             }
         };

@@ -201,6 +201,17 @@ fn guess_shows_all_choices_in_a_small_window() {
 }
 
 #[test]
+fn guess_takes_a_typed_name_and_survives_a_typo() {
+    let mut world = guessing().with_focus(Focus::Prompt).with_typed("nonsense").after(Action::Submit);
+    assert_eq!(world.ui.focus(), Focus::Pane);
+
+    let choice = world.ui.guess().expect("a guess should be open").choices[0];
+    let name = world.name(&choice);
+    world = guessing().with_focus(Focus::Prompt).with_typed(&name).after(Action::Submit);
+    assert!(world.ui.guess().is_some_and(|guess| guess.marked.contains(&choice)));
+}
+
+#[test]
 fn guess_lists_choices_by_name_and_sorts_them_after_the_answer() {
     let mut world = guessing();
     let guess = world.ui.guess().expect("a guess should be open").clone();
