@@ -229,7 +229,8 @@ pub(crate) fn format_content(scene: &Scene, record: &RecordEntry, width: usize) 
     const PREFIX: &str = "provided by ";
 
     let Some(provider) = record.identity.provider() else { return format_value(record) };
-    let sentence = PREFIX.to_owned() + &Label::short_or_you(scene, &provider).fit(width.saturating_sub(PREFIX.len()));
+    let name = names::NameFirst::new(scene, &provider, Label::short_or_you(scene, &provider));
+    let sentence = PREFIX.to_owned() + &name.fit(width.saturating_sub(PREFIX.len()));
     if text::width(&sentence) <= width { sentence } else { "(provider)".to_owned() }
 }
 

@@ -6,7 +6,7 @@ use super::text;
 use crate::view::Scene;
 use kadscope_engine::{
     dht::{Key, PeerId, short_id},
-    format::{Message, format_peer_count, list_names},
+    format::{Message, confusable::is_confusable, format_peer_count, list_names},
     state::Query,
 };
 
@@ -83,6 +83,51 @@ impl fmt::Display for Label {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(&self.fit(usize::MAX))
     }
+}
+
+/// A [`Label`] for a place where the name matters more than the ID. If both do not fit, it reads `(carol)`.
+pub(crate) struct NameFirst<'a> {
+    label: Label,
+    /// The names of other nodes that begin like this one.
+    similar_names: Vec<&'a str>,
+}
+
+impl<'a> NameFirst<'a> {
+    pub(crate) fn new(scene: &Scene<'a>, peer: &PeerId, label: Label) -> Self {
+        let mut similar_names = Vec::new();
+        if let Some(claim) = &label.claim {
+            let others = scene.state.peers.names().filter(|(other, _)| other != peer).map(|(_, name)| name);
+            let names = others.chain(scene.state.name.as_deref());
+            similar_names.extend(names.filter(|name| look_alike(claim, name, MIN_CLAIM_WIDTH)));
+        }
+        Self { label, similar_names }
+    }
+
+    pub(crate) fn width(&self) -> usize {
+        self.label.width()
+    }
+
+    /// Fits the label into `width` columns. The ID stays if the name alone could be taken for another node's.
+    pub(crate) fn fit(&self, width: usize) -> String {
+        let room = width.saturating_sub("()".len());
+        let can_stand_alone = |claim: &str| {
+            room >= text::width(claim).min(MIN_CLAIM_WIDTH)
+                && !self.similar_names.iter().any(|name| look_alike(claim, name, room))
+        };
+        match &self.label.claim {
+            Some(claim) if self.width() > width && can_stand_alone(claim) => {
+                format!("({})", text::truncate(claim, room))
+            }
+            _ => self.label.fit(width),
+        }
+    }
+}
+
+/// Returns whether two names are easily mistaken for each other when they are cut to `width` columns.
+fn look_alike(left: &str, right: &str, width: usize) -> bool {
+    let left = text::truncate(left, width).to_lowercase();
+    let right = text::truncate(right, width).to_lowercase();
+    left == right || is_confusable(&left, &right)
 }
 
 /// Returns the name that a peer has given itself with `--name`. Exported web pages omit these names, because they may

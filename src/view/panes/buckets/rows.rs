@@ -7,7 +7,14 @@ use ratatui::text::{Line, Span};
 use super::key_bucket;
 use crate::view::{
     Scene,
-    widgets::{bits, canvas::to_u16, line, names::Label, peer_status::StatusLabel, text},
+    widgets::{
+        bits,
+        canvas::to_u16,
+        line,
+        names::{Label, NameFirst},
+        peer_status::StatusLabel,
+        text,
+    },
 };
 use kadscope_engine::{
     dht::{Bucket, Change, IdSpace, PeerId, Position, kad_index},
@@ -182,10 +189,13 @@ impl<'a> TableLayout<'a> {
     }
 }
 
-/// Returns the width needed to list a bucket's peers, as in `● n1 ● n25`, with names shortened to `name_width`.
-fn names_width(scene: &Scene, bucket: &Bucket, name_width: usize) -> usize {
-    let names = bucket.entries.iter().map(|entry| Label::short(scene, &entry.peer).fit(name_width));
-    row_width(names.map(|name| text::width(&name)))
+fn entry_names<'a>(scene: &Scene<'a>, bucket: &Bucket) -> Vec<NameFirst<'a>> {
+    bucket.entries.iter().map(|entry| NameFirst::new(scene, &entry.peer, Label::short(scene, &entry.peer))).collect()
+}
+
+/// Returns the width needed to list peers, as in `● n1 ● n25`, with names shortened to `name_width`.
+fn names_width(names: &[NameFirst], name_width: usize) -> usize {
+    row_width(names.iter().map(|name| text::width(&name.fit(name_width))))
 }
 
 /// Returns the width of a row of names, each with its glyph.
@@ -194,15 +204,15 @@ fn row_width(name_widths: impl IntoIterator<Item = usize>) -> usize {
 }
 
 /// Returns the width to which the names of a bucket's peers are cut, so that they fit into `width` columns.
-fn name_width(scene: &Scene, bucket: &Bucket, width: usize) -> usize {
-    let widest = bucket.entries.iter().map(|entry| Label::short(scene, &entry.peer).width()).max().unwrap_or(0);
-    (0..=widest).rfind(|&name_width| names_width(scene, bucket, name_width) <= width).unwrap_or(0)
+fn name_width(names: &[NameFirst], width: usize) -> usize {
+    let widest = names.iter().map(NameFirst::width).max().unwrap_or(0);
+    (0..=widest).rfind(|&name_width| names_width(names, name_width) <= width).unwrap_or(0)
 }
 
 /// Returns the buckets whose rows show names in a column of this width.
 fn named_buckets<'a>(scene: &Scene, table: Table<'a>, width: usize) -> Vec<&'a Bucket> {
     let fits = |bucket: &&Bucket| {
-        bucket.entries.len() * text::width("● n1") <= width && names_width(scene, bucket, 0) <= width
+        bucket.entries.len() * text::width("● n1") <= width && names_width(&entry_names(scene, bucket), 0) <= width
     };
     let named: Vec<&Bucket> = table.buckets.iter().filter(fits).collect();
     // With a small k, either all buckets show names or none does. Otherwise, a full bucket drawn as bare glyphs would
@@ -214,7 +224,8 @@ fn named_buckets<'a>(scene: &Scene, table: Table<'a>, width: usize) -> Vec<&'a B
 /// Returns the width of the column of peers, which grows up to `room` if that lets a bucket show names.
 fn peers_width(scene: &Scene, table: Table, room: usize) -> usize {
     let named = named_buckets(scene, table, room);
-    let widths = named.iter().map(|bucket| names_width(scene, bucket, name_width(scene, bucket, room)));
+    let rows = named.iter().map(|bucket| entry_names(scene, bucket));
+    let widths = rows.map(|names| names_width(&names, name_width(&names, room)));
     let least = slots_width(table.capacity(scene.state.session.k)).min(room);
     widths.fold(least.max(row_width(name_columns(scene, &named, room))), usize::max)
 }
@@ -347,10 +358,11 @@ fn slots(scene: &Scene, layout: &TableLayout, bucket: Option<&Bucket>, cpl: u16)
 
 /// Puts the name of each peer behind its glyph.
 fn named_slots(scene: &Scene, layout: &TableLayout, bucket: &Bucket, glyphs: Vec<Span<'static>>) -> Vec<Span<'static>> {
-    let name_width = name_width(scene, bucket, layout.slots);
+    let names = entry_names(scene, bucket);
+    let name_width = name_width(&names, layout.slots);
     let mut line = Line::default();
-    for (slot, (glyph, entry)) in glyphs.into_iter().zip(&bucket.entries).enumerate() {
-        let name = Label::short(scene, &entry.peer).fit(name_width);
+    for (slot, (glyph, name)) in glyphs.into_iter().zip(&names).enumerate() {
+        let name = name.fit(name_width);
         let padding = layout.name_columns.get(slot).map_or(0, |column| column - text::width(&name));
         line.spans.extend([glyph, Span::raw(format!(" {name}")), Span::raw(" ".repeat(padding + 1))]);
     }

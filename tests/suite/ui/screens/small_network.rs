@@ -74,7 +74,7 @@ fn name_stands_beside_the_id() {
     let peer = short_id(&id(1));
     assert_shows(&frame.text(), &format!("{} (alice)", short_id(&id(0))));
     assert_shows(line_with(&frame.pane_text(Pane::Peers), "user1"), &peer);
-    assert_shows(&frame.pane_text(Pane::Buckets), &format!("● {peer}"));
+    assert_shows(&frame.pane_text(Pane::Buckets), "● (user1)");
     assert_shows(&frame.pane_text(Pane::Queries), &format!("{peer} (user1) joined"));
 }
 

@@ -196,7 +196,10 @@ fn assert_bucket_rows(world: &World, pane: &str) {
             continue;
         }
         for entry in &bucket.entries {
-            assert_shows(row, &diagram_name(world, &entry.peer));
+            let name = world.state.peers.get(&entry.peer).and_then(|peer| peer.name.as_ref());
+            if !name.is_some_and(|name| row.contains(&format!("({name})"))) {
+                assert_shows(row, &diagram_name(world, &entry.peer));
+            }
         }
     }
 }
