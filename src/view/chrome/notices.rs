@@ -150,7 +150,9 @@ pub(crate) fn newest_height(scene: &Scene, width: u16, max_lines: u16) -> u16 {
 
 /// Returns how many lines the newest notice needs if it is a problem, or else 0.
 pub(crate) fn problem_height(scene: &Scene, width: u16, max_lines: u16) -> u16 {
-    let Some((message, mark @ NoticeMark::Tone(Tone::Problem))) = messages(scene).next() else { return 0 };
+    let Some((message, mark @ (NoticeMark::Tone(Tone::Problem) | NoticeMark::Queued))) = messages(scene).next() else {
+        return 0;
+    };
     to_u16(fit_notice(scene, &message, mark, width.into(), max_lines.into()).lines.len())
 }
 

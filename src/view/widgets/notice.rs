@@ -3,7 +3,7 @@
 use super::{line, text};
 use crate::view::theme::Theme;
 use kadscope_engine::state::{
-    Query, State,
+    State,
     notices::{NoticeKind, Tone},
 };
 use ratatui::{
@@ -17,13 +17,19 @@ pub(crate) enum NoticeMark {
     Tone(Tone),
     /// A success for scripts, although no peer had the value.
     OnlyHere,
+    /// A failure for scripts, although the record is sent as soon as there is a peer.
+    Queued,
 }
 
 impl NoticeMark {
     pub(crate) fn new(state: &State, notice: &NoticeKind) -> Self {
-        let is_only_here = |query| state.queries.get(query).is_some_and(Query::is_found_only_locally);
-        match (notice, notice.tone()) {
-            (NoticeKind::QueryFinished { query, .. }, Tone::Success) if is_only_here(*query) => Self::OnlyHere,
+        let query = match notice {
+            NoticeKind::QueryFinished { query, .. } => state.queries.get(*query),
+            _ => None,
+        };
+        match (query, notice.tone()) {
+            (Some(query), Tone::Success) if query.is_found_only_locally() => Self::OnlyHere,
+            (Some(query), Tone::Problem) if query.is_queued_locally() => Self::Queued,
             (_, tone) => Self::Tone(tone),
         }
     }
@@ -42,7 +48,7 @@ pub(crate) fn notice_lines(
         NoticeMark::Tone(tone @ Tone::Input) => (Span::styled(tone.symbol(), theme.quiet), theme.quiet),
         NoticeMark::Tone(tone @ Tone::Success) => (Span::styled(tone.symbol(), theme.good), Style::new()),
         NoticeMark::Tone(tone @ Tone::Problem) => (Span::styled(tone.symbol(), theme.bad), Style::new()),
-        NoticeMark::OnlyHere => (Span::styled("!", theme.active), Style::new()),
+        NoticeMark::OnlyHere | NoticeMark::Queued => (Span::styled("!", theme.active), Style::new()),
     };
     marked_lines(&glyph, message, style, width, max_lines)
 }

@@ -28,6 +28,7 @@ pub(crate) fn glyph(scene: &Scene, query: &Query) -> Span<'static> {
             let frame = query.elapsed(scene.now).as_millis() / SPINNER_INTERVAL.as_millis() % SPINNER.len() as u128;
             Span::styled(SPINNER[usize::try_from(frame).unwrap_or(0)], theme.active)
         }
+        (Some(_), _) if query.is_queued_locally() => Span::styled("!", theme.active),
         (Some(_), Some(verdict)) if !verdict.is_ok() => Span::styled("✗", theme.bad),
         (Some(_), _) if !scene.state.visible_violations(query).is_empty() => Span::styled("✗", theme.bad),
         (Some(_), _) if query.is_found_only_locally() => Span::styled("!", theme.active),

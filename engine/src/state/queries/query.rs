@@ -330,6 +330,11 @@ impl Query {
             && holders.all(Option::is_none)
     }
 
+    /// Returns whether a `put` or `provide` has reached no peer, and has left its record to be sent later.
+    pub fn is_queued_locally(&self) -> bool {
+        self.deferral == Some(Deferral::Queued) && self.responses == 0
+    }
+
     /// Returns whether `peer` was a sybil or a liar when the query ended. Only a demo network knows that.
     pub fn is_attacker(&self, peer: &PeerId) -> bool {
         let lying = self.truth.as_ref().and_then(|truth| truth.lying.as_ref());

@@ -61,7 +61,7 @@ fn result_and_reason(scene: &Scene, query: &Query, lookup: &Lookup) -> Vec<Span<
     }
     let has_failed = query.finished.is_some() && !is_successful(query);
     let (headline, style) = if has_failed {
-        (Some(outcome_sentence(scene, query)), theme.bad)
+        (Some(outcome_sentence(scene, query)), if query.is_queued_locally() { theme.active } else { theme.bad })
     } else if query.is_found_only_locally() {
         (result(scene, query, lookup), theme.active)
     } else {

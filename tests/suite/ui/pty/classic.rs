@@ -79,6 +79,8 @@ fn assert_typed(args: &[&str], ready: &str, results: [&str; 7]) {
     terminal.wait_for(ready);
     for (command, result) in COMMANDS.into_iter().zip(results) {
         terminal.type_line(command);
+        // A script fails, but the screen only warns about a record that is sent later.
+        let result = if result.contains("will be sent") { result.replace('✗', "!") } else { result };
         // The prompt follows, so nothing else can be part of the result.
         terminal.wait_for_wrapped(&format!("{result} >"));
     }
