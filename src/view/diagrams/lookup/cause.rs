@@ -207,8 +207,9 @@ pub(super) fn explain_delay(scene: &Scene, query: &Query, lookup: &Lookup) -> Op
         names::in_sentence(scene, &peers)
     };
 
-    // The headline of a search for a peer already says if that peer did not respond.
-    let is_said = query.target_peer.is_some_and(|target| peers.contains(&target));
+    // The headline already says if the peer that was looked for, or a provider, did not respond.
+    let marked_providers = query.final_providers.iter().filter(|(presence, _)| presence.mark().is_some());
+    let is_said = marked_providers.map(|(_, peer)| peer).chain(&query.target_peer).any(|peer| peers.contains(peer));
     let reason = if is_said { "" } else { ", which did not respond in time" };
     let seconds = waited_for(scene, longest).as_secs();
     Some(if lookup.ended.is_none() {
@@ -216,10 +217,10 @@ pub(super) fn explain_delay(scene: &Scene, query: &Query, lookup: &Lookup) -> Op
     } else if lookup.left_behind.is_empty() {
         let end = longest.completed_at.or(lookup.ended)?.min(lookup.ended?);
         let waited = text::format_short_duration(end.since(longest.requested_at?).min(PEER_TIMEOUT));
-        format!("It waited {waited} for {names}{reason}.")
+        format!("The lookup waited {waited} for {names}{reason}.")
     } else if peers.iter().filter_map(|peer| lookup.peer(peer)).all(LookupPeer::has_responded_late) {
-        format!("It did not wait for {names}, which {} too slow.", inflect(peers.len(), "was", "were"))
+        format!("The lookup did not wait for {names}, which {} too slow.", inflect(peers.len(), "was", "were"))
     } else {
-        format!("It went on without {names}{reason}.")
+        format!("The lookup went on without {names}{reason}.")
     })
 }

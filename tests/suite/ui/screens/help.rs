@@ -56,3 +56,11 @@ fn question_mark_explains_what_is_shown() {
         assert_shows(&screen, opening);
     }
 }
+
+#[test]
+fn help_on_iterative_and_recursive_explains_referrals() {
+    for word in ["iterative", "recursive"] {
+        let screen = lonely().with_typed(&format!("help {word}")).after(Action::Submit).screen(200, 55);
+        assert_shows(&screen, "Lookups are iterative, not recursive");
+    }
+}

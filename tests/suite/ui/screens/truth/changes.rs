@@ -54,6 +54,7 @@ async fn headline_becomes_history_when_a_peer_is_lost() {
 
         play_checked(&mut network, "alice: providers film").await;
         assert_hides(&query_view(&network, "alice", Pane::Queries), PREFIX);
+        assert_hides(&query_view(&network, "alice", Pane::Queries), "went on without");
     }
 }
 
