@@ -20,8 +20,17 @@ pub(crate) fn draw(canvas: &mut Canvas, areas: &Areas, overlay: Option<&Overlay>
     let (notices, prompt) = split_top(inside, inside.height.saturating_sub(1));
     // Skip the contents if the overlay covers the prompt, because the terminal's cursor would show through it.
     if overlay.is_none_or(|overlay| !overlay.covers(prompt)) {
-        draw_contents(canvas, notices, prompt, areas.is_console_framed.then_some(areas.console), scene);
+        draw_contents(canvas, notices, prompt, nearest_frame(canvas, areas), scene);
     }
+}
+
+/// Returns the frame of the console, or else that of a pane or page directly above it.
+fn nearest_frame(canvas: &Canvas, areas: &Areas) -> Option<Rect> {
+    let Areas { body, console, .. } = *areas;
+    if areas.is_console_framed {
+        return Some(console);
+    }
+    (body.x == console.x && frame::is_framed(canvas, body)).then_some(body)
 }
 
 /// Draws the frame, and returns the area inside.

@@ -5,6 +5,7 @@ use std::iter;
 
 use crate::{report::key_names::notice_with_hint, view::widgets::notice::NoticeMark};
 use kadscope_engine::{
+    dht::Timestamp,
     format::{Message, format_omitted},
     state::{
         State, address_sort_key,
@@ -12,28 +13,35 @@ use kadscope_engine::{
     },
 };
 
-/// Returns the message and mark of each notice that remains after merging. `notices` and the result are both ordered
-/// newest first.
+pub(crate) struct Summary {
+    pub(crate) message: Message,
+    pub(crate) mark: NoticeMark,
+    pub(crate) at: Timestamp,
+}
+
+/// Returns the notices that remain after merging. `notices` and the result are both ordered newest first.
 pub(crate) fn summarize_notices<'a>(
     state: &'a State,
     notices: impl Iterator<Item = &'a Notice>,
-) -> impl Iterator<Item = (Message, NoticeMark)> {
+) -> impl Iterator<Item = Summary> {
     let lan_address = state.lan_address;
-    let mut notices = notices.map(|notice| &notice.kind).peekable();
+    let mut notices = notices.peekable();
     iter::from_fn(move || {
-        let notice = notices.next()?;
+        let Notice { kind: notice, at, .. } = notices.next()?;
+        let summary = |message| Summary { message, mark: NoticeMark::new(state, notice), at: *at };
         if let NoticeKind::QueryFinished { query, .. } = notice {
-            notices
-                .next_if(|earlier| matches!(earlier, NoticeKind::QueryFinished { query: other, .. } if other == query));
+            notices.next_if(
+                |earlier| matches!(&earlier.kind, NoticeKind::QueryFinished { query: other, .. } if other == query),
+            );
         }
         let NoticeKind::Listening(address) = notice else {
-            return Some((notice_with_hint(notice).without_confirmation(), NoticeMark::new(state, notice)));
+            return Some(summary(notice_with_hint(notice).without_confirmation()));
         };
 
         let mut best_address = address;
         let mut other_count = 0;
-        while let Some(NoticeKind::Listening(earlier)) =
-            notices.next_if(|next| matches!(next, NoticeKind::Listening(_)))
+        while let Some(Notice { kind: NoticeKind::Listening(earlier), .. }) =
+            notices.next_if(|next| matches!(next.kind, NoticeKind::Listening(_)))
         {
             other_count += 1;
             if address_sort_key(earlier, lan_address) <= address_sort_key(best_address, lan_address) {
@@ -45,6 +53,6 @@ pub(crate) fn summarize_notices<'a>(
             0 => notice.text(),
             _ => format!("listening on {best_address} {} (F5 lists all)", format_omitted(other_count)),
         };
-        Some((text.into(), NoticeMark::new(state, notice)))
+        Some(summary(text.into()))
     })
 }

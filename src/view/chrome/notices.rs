@@ -1,7 +1,7 @@
 //! The latest notices above the prompt, with the newest at the bottom.
 //!
 //! Feedback on the last key press or the typed line, such as a syntax error, comes below them. Peers that come and go
-//! share one line above them.
+//! share one line, which stands among the notices in time order.
 
 use libp2p::{Multiaddr, multiaddr::Protocol};
 use ratatui::{
@@ -10,14 +10,17 @@ use ratatui::{
     text::{Line, Span},
 };
 
-use super::{notice_summary::summarize_notices, turnover::TurnoverLine};
+use super::{
+    notice_summary::{Summary, summarize_notices},
+    turnover::TurnoverLine,
+};
 use crate::ui::prompt::RefusedLine;
 use crate::{
     ui::{ClickTarget, ScrollArea},
     view::{
         Scene,
         widgets::{
-            canvas::{Canvas, split_top, to_u16},
+            canvas::{Canvas, to_u16},
             frame, line, names,
             notice::{NoticeMark, marked_lines, notice_lines},
             text,
@@ -29,62 +32,65 @@ use kadscope_engine::{
     state::notices::{Notice, NoticeKind, Tone},
 };
 
-/// Draws the notices into `area`, which may be inside `frame`.
+/// Draws the notices into `area`.
 ///
-/// The line about peers gets the first row if the newest message can spare it, and otherwise the frame's bottom border.
-/// Without a frame, that row goes to whichever is newer.
+/// The line about peers gets a row if the newest message can spare one, and otherwise the bottom border of `frame`.
+/// Without a frame, it gets a row if it is the newest.
 pub(super) fn draw(canvas: &mut Canvas, area: Rect, frame: Option<Rect>, scene: &Scene) {
-    let mut area = area;
-    if let Some(turnover) = TurnoverLine::new(scene) {
-        let line = turnover.to_line(scene, area.width.saturating_sub(2).into());
-        let is_newest = || {
-            feedback(scene, area.width.into(), 1).is_empty()
-                && shown_notices(scene).next().is_none_or(|notice| notice.at < turnover.at)
-        };
-        if has_spare_row(scene, area) || (frame.is_none() && area.height > 0 && is_newest()) {
-            let (row, rest) = split_top(area, 1);
-            canvas.render_widget(line, row);
-            area = rest;
-        } else if let Some(frame) = frame {
+    let is_newest = |turnover: &TurnoverLine| {
+        feedback(scene, area.width.into(), 1).is_empty()
+            && messages(scene).next().is_none_or(|newest| newest.at < turnover.at)
+    };
+    match (TurnoverLine::new(scene), frame) {
+        (Some(turnover), _) if has_spare_row(scene, area) => draw_messages(canvas, area, scene, Some(turnover)),
+        (Some(turnover), Some(frame)) => {
+            let line = turnover.to_line(scene, area.width.saturating_sub(2).into());
             frame::print_on_border(canvas, frame, frame.x + 1, frame.bottom() - 1, line.spans);
+            draw_messages(canvas, area, scene, None);
         }
+        (turnover, _) => draw_messages(canvas, area, scene, turnover.filter(is_newest)),
     }
-    draw_messages(canvas, area, scene);
 }
 
 /// Returns whether the feedback and the newest notice leave a row of `area` free.
 fn has_spare_row(scene: &Scene, area: Rect) -> bool {
     let width = usize::from(area.width);
     let height = usize::from(area.height);
-    let newest = messages(scene).next().map(|(message, mark)| fit_notice(scene, &message, mark, width, height));
+    let newest = messages(scene).next().map(|summary| fit_notice(scene, &summary, width, height));
     feedback(scene, width, height).len() + newest.map_or(0, |notice| notice.lines.len()) < height
 }
 
-fn draw_messages(canvas: &mut Canvas, area: Rect, scene: &Scene) {
+fn draw_messages(canvas: &mut Canvas, area: Rect, scene: &Scene, mut turnover: Option<TurnoverLine>) {
     let width = usize::from(area.width);
     let height = usize::from(area.height);
     if height == 0 {
         return;
     }
 
-    let mut lines = feedback(scene, width, height);
+    let mut lines = feedback(scene, width, height - usize::from(turnover.is_some()));
     let mut skipped = scene.ui.scroll_offset(ScrollArea::Notices);
     if skipped > 0 {
         let limit = messages(scene).count().saturating_sub(1);
         canvas.drawn.scroll_limits[ScrollArea::Notices] = limit;
         skipped = skipped.min(limit);
     }
-    for (message, mark) in messages(scene).skip(skipped) {
-        let room = height - lines.len();
+    for summary in messages(scene).skip(skipped) {
+        if let Some(newer) = turnover.take_if(|turnover| turnover.at > summary.at) {
+            lines.insert(0, newer.to_line(scene, width));
+        }
+        // The line about peers stays on top if newer messages would push it out.
+        let room = height - lines.len() - usize::from(turnover.is_some());
         if room == 0 {
             break;
         }
-        let notice = fit_notice(scene, &message, mark, width, room);
+        let notice = fit_notice(scene, &summary, width, room);
         if notice.is_cut {
-            canvas.add_click_target(Rect { height: to_u16(room), ..area }, ClickTarget::CutNotice);
+            let y = area.y + u16::from(turnover.is_some());
+            canvas.add_click_target(Rect { y, height: to_u16(room), ..area }, ClickTarget::CutNotice);
         }
         lines.splice(0..0, notice.lines);
     }
+    lines.splice(0..0, turnover.map(|oldest| oldest.to_line(scene, width)));
     lines.splice(0..0, vec![Line::default(); height.saturating_sub(lines.len())]);
     canvas.write_lines(area, lines);
 }
@@ -98,10 +104,11 @@ struct FittedNotice {
 ///
 /// If the notice has to be cut, any warning in it moves to the front to stay visible, and a hint at the end says that
 /// F5 shows the full text.
-fn fit_notice(scene: &Scene, message: &Message, mark: NoticeMark, width: usize, max_lines: usize) -> FittedNotice {
+fn fit_notice(scene: &Scene, summary: &Summary, width: usize, max_lines: usize) -> FittedNotice {
+    let Summary { message, mark, .. } = summary;
     let wrap = |message: &Message, line_count: usize| {
         let text = names::render_result(scene, message);
-        notice_lines(scene.theme, text::visible_prefix(&text, width, line_count), mark, width, line_count)
+        notice_lines(scene.theme, text::visible_prefix(&text, width, line_count), *mark, width, line_count)
     };
     let whole = wrap(message, max_lines + 1);
     if whole.len() <= max_lines {
@@ -128,7 +135,7 @@ fn shown_notices<'a>(scene: &Scene<'a>) -> impl Iterator<Item = &'a Notice> + 'a
     })
 }
 
-fn messages<'a>(scene: &Scene<'a>) -> impl Iterator<Item = (Message, NoticeMark)> + 'a {
+fn messages<'a>(scene: &Scene<'a>) -> impl Iterator<Item = Summary> + 'a {
     summarize_notices(scene.state, shown_notices(scene))
 }
 
@@ -141,19 +148,18 @@ pub(crate) fn newest_height(scene: &Scene, width: u16, max_lines: u16) -> u16 {
     // During the tour, which hides the narration, reserve no lines for a result: the card already explains it.
     if lines.is_empty()
         && !scene.hides.narration
-        && let Some((message, mark)) = messages(scene).next()
+        && let Some(summary) = messages(scene).next()
     {
-        lines = fit_notice(scene, &message, mark, width, max_lines).lines;
+        lines = fit_notice(scene, &summary, width, max_lines).lines;
     }
     to_u16(lines.len())
 }
 
 /// Returns how many lines the newest notice needs if it is a problem, or else 0.
 pub(crate) fn problem_height(scene: &Scene, width: u16, max_lines: u16) -> u16 {
-    let Some((message, mark @ (NoticeMark::Tone(Tone::Problem) | NoticeMark::Queued))) = messages(scene).next() else {
-        return 0;
-    };
-    to_u16(fit_notice(scene, &message, mark, width.into(), max_lines.into()).lines.len())
+    let is_problem = |summary: &Summary| matches!(summary.mark, NoticeMark::Tone(Tone::Problem) | NoticeMark::Queued);
+    let Some(summary) = messages(scene).next().filter(is_problem) else { return 0 };
+    to_u16(fit_notice(scene, &summary, width.into(), max_lines.into()).lines.len())
 }
 
 /// Returns the number of lines for notices below a picture, pane or page that fills the body.

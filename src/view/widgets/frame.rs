@@ -214,7 +214,7 @@ impl From<bool> for Emphasis {
     }
 }
 
-fn is_framed(canvas: &Canvas, area: Rect) -> bool {
+pub(crate) fn is_framed(canvas: &Canvas, area: Rect) -> bool {
     let min_height = if canvas.layout.frames_everything() { 2 } else { MIN_FRAMED_HEIGHT };
     area.height >= min_height
 }

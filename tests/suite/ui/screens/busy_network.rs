@@ -73,6 +73,27 @@ fn departure_is_shown_beside_the_result_at_every_size() {
 }
 
 #[test]
+fn line_about_peers_stands_among_the_results_in_time_order() {
+    for (result_at, crash_at) in [(70.0, 80.0), (80.0, 70.0)] {
+        let mut world = class();
+        if crash_at < result_at {
+            crash(&mut world, crash_at, 1);
+        }
+        add_result(&mut world, result_at, "pong");
+        if crash_at > result_at {
+            crash(&mut world, crash_at, 1);
+        }
+        let screen = world.screen(200, 55);
+        assert_eq!(screen.rfind("✗ lost") < screen.rfind("pong"), crash_at < result_at, "{screen}");
+        for (width, height) in SIZES {
+            let screen = world.clone().with_pane(Pane::Requests).screen(width, height);
+            assert_shows(&screen, "✗ lost");
+            assert_shows(&screen, "pong");
+        }
+    }
+}
+
+#[test]
 fn line_about_peers_has_the_newest_change_for_30_seconds() {
     let mut world = class().with_pane(Pane::Requests);
     crash(&mut world, 70.0, 1);

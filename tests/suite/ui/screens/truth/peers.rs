@@ -107,8 +107,7 @@ async fn result_stays_when_a_peer_leaves() {
     for (width, height) in [(80, 24), (147, 15), (120, 30)] {
         let screen = world_of(&alice).with_pane(Pane::Requests).screen(width, height);
         assert_shows(line_with(&screen, " left"), "bob");
-        let has_one_line = height == 15;
-        assert_eq!(screen.contains("acknowledged by 1 of 1"), !has_one_line, "{screen}");
+        assert_shows(&screen, "acknowledged by 1 of 1");
     }
 }
 
