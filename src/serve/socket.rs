@@ -7,7 +7,7 @@ use std::{
     thread,
 };
 
-use kadscope_tap::{Socket, ViewerStream};
+use kadscope_tap::{Socket, ViewerStream, internal::VIEWER_STALL_TIMEOUT};
 use tokio::sync::mpsc;
 
 use crate::stderr;
@@ -57,6 +57,8 @@ pub(super) fn accept_viewers(
     events: mpsc::Sender<ViewerEvent>,
 ) -> io::Result<()> {
     let on_connection = move |connection: ViewerStream| {
+        // This fails only if the viewer has already gone.
+        let _ = connection.set_write_timeout(Some(VIEWER_STALL_TIMEOUT));
         let handle = hub.add_viewer(ClosingWriter(connection.try_clone()?))?;
         let events = events.clone();
         thread::Builder::new().name("viewer".to_owned()).spawn(move || read_commands(&connection, handle, &events))?;

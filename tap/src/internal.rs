@@ -1,5 +1,9 @@
 //! Helpers that kadscope shares with this crate. They are not part of the public API.
 
+mod backlog;
+
+pub use backlog::{Backlog, Charge, VIEWER_STALL_TIMEOUT};
+
 #[cfg(any(unix, windows))]
 use std::fs::File;
 use std::{

@@ -18,6 +18,8 @@ use std::{
     time::{Duration, Instant},
 };
 
+use kadscope_tap::internal::Charge;
+
 use super::{
     error::WriteError,
     line::{CommandResult, Derived, Encoder},
@@ -94,9 +96,12 @@ pub enum RecordingOutput {
     File(RecordingFile),
 }
 
+/// An entry, and its part of the backlog if it is for a viewer.
+type QueuedEntry = (RecordingEntry, Option<Charge>);
+
 /// A handle to the thread that writes a recording.
 pub struct RecordingWriter {
-    sender: SyncSender<RecordingEntry>,
+    sender: SyncSender<QueuedEntry>,
     counters: Arc<WriterCounters>,
     /// The thread returns `true` if it wrote all entries that were queued.
     thread: JoinHandle<bool>,
@@ -136,7 +141,12 @@ impl RecordingWriter {
 
     /// Queues an entry without blocking. Returns `false` if the queue is full or the writer has stopped.
     pub fn write(&self, entry: RecordingEntry) -> bool {
-        match self.sender.try_send(entry) {
+        self.write_charged(entry, None)
+    }
+
+    /// Like [`Self::write`], but holds `charge` for as long as the entry is queued.
+    pub(crate) fn write_charged(&self, entry: RecordingEntry, charge: Option<Charge>) -> bool {
+        match self.sender.try_send((entry, charge)) {
             Ok(()) => true,
             Err(TrySendError::Full(_)) => {
                 self.counters.entries_dropped.fetch_add(1, Relaxed);
@@ -319,7 +329,7 @@ impl WriterThread {
     fn run(
         mut self,
         preamble: Preamble,
-        queue: &Receiver<RecordingEntry>,
+        queue: &Receiver<QueuedEntry>,
         on_error: &dyn Fn(WriteError),
     ) -> Result<bool, WriteError> {
         let mut last_file_check = Instant::now();
@@ -328,7 +338,7 @@ impl WriterThread {
 
         loop {
             match queue.recv_timeout(FILE_CHECK_INTERVAL) {
-                Ok(entry) => {
+                Ok((entry, _)) => {
                     self.write_batch(entry, queue)?;
                     // The warnings from opening the file wait until now, because a node receives no notices earlier.
                     if let RecordingOutput::File(file) = &mut self.output {
@@ -391,10 +401,10 @@ impl WriterThread {
     }
 
     /// Writes `first`, along with as many already queued entries as fit in the buffer.
-    fn write_batch(&mut self, first: RecordingEntry, queue: &Receiver<RecordingEntry>) -> io::Result<()> {
+    fn write_batch(&mut self, first: RecordingEntry, queue: &Receiver<QueuedEntry>) -> io::Result<()> {
         self.on_entry(first)?;
         while !self.encoder.should_flush()
-            && let Ok(entry) = queue.try_recv()
+            && let Ok((entry, _)) = queue.try_recv()
         {
             self.on_entry(entry)?;
         }

@@ -23,6 +23,7 @@ use std::{
     time::{Duration, SystemTime},
 };
 
+use kadscope_tap::internal::Backlog;
 use parking_lot::{Mutex, MutexGuard};
 use tokio::sync::{mpsc, watch};
 
@@ -43,7 +44,7 @@ use crate::{
     time_of_day,
 };
 use progress::CommandTracker;
-use recent::RecentEvents;
+use recent::{RecentEvents, estimate_entry_size};
 use recording::Recording;
 
 pub(super) use key_queue::{Dispatch, InboxFull, Scheduling, busy_message};
@@ -99,6 +100,19 @@ pub enum StopWork {
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Default)]
 pub struct ViewerHandle(u64);
 
+struct Viewer {
+    writer: RecordingWriter,
+    backlog: Backlog,
+}
+
+impl Viewer {
+    /// Queues an entry. Returns `false` if the viewer has gone, or is too far behind.
+    fn write(&self, entry: RecordingEntry) -> bool {
+        let charge = self.backlog.charge(estimate_entry_size(&entry));
+        charge.is_some() && self.writer.write_charged(entry, charge)
+    }
+}
+
 /// The node that is currently observed.
 #[derive(Clone)]
 struct SelectedNode {
@@ -114,7 +128,7 @@ struct Subscribers {
     json_output: Option<RecordingWriter>,
     recording: Option<Recording>,
     /// The writers for `kadscope attach` sessions.
-    viewers: HashMap<ViewerHandle, RecordingWriter>,
+    viewers: HashMap<ViewerHandle, Viewer>,
     last_viewer: ViewerHandle,
     /// The thread that waits for the previous recording to be written.
     closing_recording: Option<JoinHandle<()>>,
@@ -158,7 +172,7 @@ impl Subscribers {
         if let Some(recording) = &self.recording {
             recording.writer.write(entry.clone());
         }
-        self.viewers.retain(|_, writer| writer.write(entry.clone()));
+        self.viewers.retain(|_, viewer| viewer.write(entry.clone()));
         self.recent.push(entry);
     }
 }
@@ -225,7 +239,7 @@ impl Hub {
     /// Streams the events of the last few minutes to a viewer, followed by a clock event and all future events. The
     /// viewer also gets the notices and routing table changes of the hour before.
     ///
-    /// A viewer that falls behind is disconnected, and may connect again.
+    /// A viewer that falls behind is disconnected, and may connect again. `output` needs a write timeout for that.
     ///
     /// # Errors
     /// Returns an error if the writer thread cannot be spawned.
@@ -250,10 +264,11 @@ impl Hub {
         }
 
         let preamble = self.build_preamble(history, &subscribers);
-        let writer = RecordingWriter::new(RecordingOutput::Stream(Box::new(output)), preamble, |_| ())?;
+        let backlog = Backlog::default();
+        let writer = RecordingWriter::new(RecordingOutput::Stream(Box::new(backlog.limit(output))), preamble, |_| ())?;
         let viewer = ViewerHandle(subscribers.last_viewer.0 + 1);
         subscribers.last_viewer = viewer;
-        subscribers.viewers.insert(viewer, writer);
+        subscribers.viewers.insert(viewer, Viewer { writer, backlog });
         Ok(viewer)
     }
 
@@ -264,7 +279,7 @@ impl Hub {
         let entry = RecordingEntry::Event { peer: node.peer, at: self.now(), event, derived: Derived::Nothing };
 
         let viewers = &mut self.subscribers().viewers;
-        if viewers.get(&viewer).is_some_and(|writer| !writer.write(entry)) {
+        if viewers.get(&viewer).is_some_and(|viewer| !viewer.write(entry)) {
             viewers.remove(&viewer);
         }
     }

@@ -7,7 +7,7 @@
 use std::{
     io::{self, Write},
     sync::{
-        Arc, Mutex,
+        Mutex,
         atomic::{AtomicU64, Ordering},
         mpsc::{Receiver, RecvTimeoutError},
     },
@@ -84,7 +84,7 @@ impl PollMonitor {
 ///
 /// While the program is stalled, and once more when it resumes, this also writes a [`NodeEvent::NotPolled`] line.
 pub(crate) fn forward_lines(
-    chunks: &Receiver<Arc<[u8]>>,
+    chunks: &Receiver<impl AsRef<[u8]>>,
     mut writer: impl Write,
     monitor: &PollMonitor,
 ) -> io::Result<()> {
@@ -96,7 +96,7 @@ pub(crate) fn forward_lines(
         match chunks.recv_timeout(WAKE_INTERVAL) {
             Ok(chunk) => {
                 session_written = true;
-                writer.write_all(&chunk)?;
+                writer.write_all(chunk.as_ref())?;
                 continue;
             }
             Err(RecvTimeoutError::Disconnected) => return Ok(()),

@@ -11,7 +11,7 @@ use std::{
     sync::{
         Arc, Mutex,
         atomic::{AtomicBool, AtomicUsize, Ordering},
-        mpsc::{Receiver, SyncSender, sync_channel},
+        mpsc::{Receiver, Sender, SyncSender, channel, sync_channel},
     },
     task::Context,
     thread::{self, JoinHandle},
@@ -19,7 +19,9 @@ use std::{
 };
 
 use crate::{
-    LineBuffer, NodeEvent, SessionInfo, Timestamp, lock,
+    LineBuffer, NodeEvent, SessionInfo, Timestamp,
+    internal::{Backlog, Charge, VIEWER_STALL_TIMEOUT},
+    lock,
     output::{
         poll_monitor::{PollMonitor, forward_lines},
         query_summary::QuerySummarizer,
@@ -30,9 +32,8 @@ use crate::{
 
 /// The number of messages that can wait for the encoder. A busy node produces this many in a few seconds.
 const ENCODER_QUEUE_LEN: usize = 32 * 1024;
-/// The number of chunks that can wait for a viewer. A viewer that falls further behind is disconnected. It then
-/// reconnects and gets a new snapshot.
-const VIEWER_QUEUE_LEN: usize = 32 * 1024;
+/// What a queued chunk takes beyond its bytes, which matters for the short chunks of a quiet program.
+const CHUNK_OVERHEAD: usize = 64;
 /// The number of chunks that can wait for a file. A file that falls further behind holds up all sinks.
 const FILE_QUEUE_LEN: usize = 16;
 /// Buffered lines are sent as one chunk as soon as they reach this many bytes.
@@ -75,17 +76,35 @@ enum Sink {
         needs_snapshot: Arc<AtomicBool>,
     },
     Viewer {
-        chunks: SyncSender<Arc<[u8]>>,
+        chunks: Sender<ViewerChunk>,
+        backlog: Backlog,
+        /// The first chunk is the snapshot, which does not count toward the backlog.
+        has_snapshot: bool,
     },
+}
+
+struct ViewerChunk {
+    lines: Arc<[u8]>,
+    _charge: Charge,
+}
+
+impl AsRef<[u8]> for ViewerChunk {
+    fn as_ref(&self) -> &[u8] {
+        &self.lines
+    }
 }
 
 impl Sink {
     /// Sends a chunk of lines, and returns whether the sink accepted it. This blocks for a slow file, but never for a
     /// slow viewer.
-    fn send(&self, chunk: Arc<[u8]>) -> bool {
+    fn send(&mut self, chunk: Arc<[u8]>) -> bool {
         match self {
             Self::File { chunks, .. } => chunks.send(chunk).is_ok(),
-            Self::Viewer { chunks } => chunks.try_send(chunk).is_ok(),
+            Self::Viewer { chunks, backlog, has_snapshot } => {
+                let bytes = if mem::replace(has_snapshot, true) { chunk.len() + CHUNK_OVERHEAD } else { 0 };
+                let Some(charge) = backlog.charge(bytes) else { return false };
+                chunks.send(ViewerChunk { lines: chunk, _charge: charge }).is_ok()
+            }
         }
     }
 
@@ -188,12 +207,16 @@ impl Sinks {
         let shared = Arc::clone(&self.shared);
         let socket = Socket::bind_with_fallback(path)?;
         socket.accept(move |viewer| {
-            let (sender, receiver) = sync_channel(VIEWER_QUEUE_LEN);
+            // This fails only if the viewer has already gone.
+            let _ = viewer.set_write_timeout(Some(VIEWER_STALL_TIMEOUT));
+            let backlog = Backlog::default();
+            let viewer = backlog.limit(viewer);
+            let (sender, receiver) = channel();
             let thread_shared = Arc::clone(&shared);
             thread::Builder::new()
                 .name("kadscope-viewer".to_owned())
                 .spawn(move || forward_lines(&receiver, viewer, &thread_shared.monitor))?;
-            shared.add_sink(Sink::Viewer { chunks: sender });
+            shared.add_sink(Sink::Viewer { chunks: sender, backlog, has_snapshot: false });
             Ok(())
         })?;
         self.socket = Some(socket);
@@ -341,7 +364,7 @@ impl Encoder {
         self.buffer.clear();
 
         let previous_count = self.sinks.len();
-        self.sinks.retain(|sink| sink.send(Arc::clone(&chunk)));
+        self.sinks.retain_mut(|sink| sink.send(Arc::clone(&chunk)));
         self.shared.sink_count.fetch_sub(previous_count - self.sinks.len(), Ordering::Relaxed);
     }
 }

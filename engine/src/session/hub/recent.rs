@@ -104,14 +104,7 @@ impl RecentEvents {
     /// Appends an entry to the current segment.
     pub(super) fn push(&mut self, entry: RecordingEntry) {
         let Some(segment) = self.segments.back_mut() else { return };
-        segment.event_bytes += match &entry {
-            RecordingEntry::Event { event, derived: Derived::Query(summary), .. } => {
-                estimate_size(event) + summary.verdict.len() + summary.values.iter().map(Vec::len).sum::<usize>()
-            }
-            RecordingEntry::Event { event, .. } => estimate_size(event),
-            RecordingEntry::Result(result) => size_of::<RecordingEntry>() + result.answer.text.len(),
-            RecordingEntry::Snapshot(_) => 0,
-        };
+        segment.event_bytes += estimate_entry_size(&entry);
 
         match segment.chunks.last_mut() {
             Some(chunk) if chunk.len() < EVENTS_PER_CHUNK => chunk.push(entry),
@@ -147,6 +140,17 @@ pub(super) fn snapshot_entries(
     events: impl IntoIterator<Item = Event>,
 ) -> impl Iterator<Item = RecordingEntry> {
     events.into_iter().map(move |event| RecordingEntry::Event { peer, at, event, derived: Derived::Nothing })
+}
+
+pub(super) fn estimate_entry_size(entry: &RecordingEntry) -> usize {
+    match entry {
+        RecordingEntry::Event { event, derived: Derived::Query(summary), .. } => {
+            estimate_size(event) + summary.verdict.len() + summary.values.iter().map(Vec::len).sum::<usize>()
+        }
+        RecordingEntry::Event { event, .. } => estimate_size(event),
+        RecordingEntry::Result(result) => size_of::<RecordingEntry>() + result.answer.text.len(),
+        RecordingEntry::Snapshot(_) => 0,
+    }
 }
 
 /// Returns the approximate size of an event in bytes.
