@@ -211,10 +211,13 @@ fn is_link_local(address: &Multiaddr) -> bool {
     address.iter().any(|part| matches!(part, Protocol::Ip6(ip) if ip.is_unicast_link_local()))
 }
 
-/// Classifies an error by the outermost cause that is recognized. If none is, the result is [`Failure::Other`] with the
-/// innermost readable message.
+/// Classifies an error by the outermost cause that is recognized, by its type or else by its text. If none is, the result
+/// is [`Failure::Other`] with the innermost readable message.
 pub fn from_error_chain(error: &(dyn Error + 'static)) -> Failure {
     if let Some(failure) = error_chain(error).find_map(classify) {
+        return failure;
+    }
+    if let Some(failure) = error_chain(error).find_map(|error| classify_text(&error.to_string())) {
         return failure;
     }
     let message = error_chain(error).map(plain_error_message).filter(|message| !message.is_empty()).last();
@@ -262,6 +265,19 @@ fn classify(error: &(dyn Error + 'static)) -> Option<Failure> {
         NegotiationError::Failed => Some(Failure::NoProtocol),
         NegotiationError::ProtocolError(ProtocolError::IoError(_)) => None,
         NegotiationError::ProtocolError(_) => Some(Failure::NotLibp2p),
+    }
+}
+
+/// Classifies an error whose type is hidden. The transports of a `SwarmBuilder` wrap their errors in `Either`, which
+/// passes on an error's text, but not the error itself.
+fn classify_text(message: &str) -> Option<Failure> {
+    // These are the texts of `TransportTimeoutError` and of QUIC's handshake.
+    const TIMEOUTS: [&str; 2] = ["Timeout has been reached", "Handshake with the remote timed out"];
+
+    let os_error = message.split_once("(os error ").and_then(|(_, rest)| rest.split_once(')')?.0.parse().ok());
+    match os_error {
+        Some(code) => classify_io(&io::Error::from_raw_os_error(code)),
+        None => TIMEOUTS.iter().any(|text| message.contains(text)).then_some(Failure::TimedOut),
     }
 }
 

@@ -11,7 +11,7 @@ use std::{
 
 use futures::StreamExt as _;
 use kadscope_engine::{
-    dht::{Change, NodeEvent, Obstacle, Position, RemovalReason},
+    dht::{Change, Failure, NodeEvent, Obstacle, Position, RemovalReason},
     event::Verdict,
     recording::Player,
     replay::{PlaybackState, ReplayModel},
@@ -161,7 +161,7 @@ async fn peer_that_announces_only_loopback_is_diagnosed() {
     );
 
     viewer.type_keys(OPEN_QUERY_DETAILS);
-    viewer.wait_for(&format!("Connection refused, at {loopback_address}"));
+    viewer.wait_for(&format!("connection refused, at {loopback_address}"));
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -258,6 +258,8 @@ async fn unresponsive_peer_is_blamed_only_if_the_whole_lookup_was_observed() {
     let verdict = recorded_verdict(&file);
     let expected_ending = format!(" s because {} did not respond", short_id(&unresponsive_id));
     assert!(verdict.text.ends_with(&expected_ending), "{verdict:?}");
+    let is_timeout = |event: &NodeEvent| matches!(event, NodeEvent::DialFailed { failure: Failure::TimedOut, .. });
+    assert!(read_recording(&file).iter().any(is_timeout));
     late_viewer.wait_for("✓ providers room");
 }
 
