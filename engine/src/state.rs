@@ -255,7 +255,7 @@ fn set_if_changed<T: PartialEq>(slot: &mut T, value: T) -> bool {
 }
 
 /// Sums the counts of equal items, and returns the totals in descending order. Ties are ordered by item.
-fn rank_by_count<T: Hash + Ord>(counts: impl Iterator<Item = (T, usize)>) -> Vec<(T, usize)> {
+pub fn rank_by_count<T: Hash + Ord>(counts: impl Iterator<Item = (T, usize)>) -> Vec<(T, usize)> {
     let mut totals: HashMap<T, usize> = HashMap::default();
     for (item, count) in counts {
         *totals.entry(item).or_default() += count;

@@ -14,7 +14,8 @@ use kadscope_engine::{
     state::{
         Lookup, Peer, Query,
         demo::NodeRole,
-        queries::lookup::{LookupEnd, LookupPeer, PeerStage},
+        queries::lookup::{LookupEnd, LookupPeer, PeerStage, StoreStatus},
+        rank_by_count,
     },
 };
 
@@ -34,10 +35,13 @@ pub(super) fn explain_failure(scene: &Scene, query: &Query, lookup: &Lookup) -> 
     if query.requests == 0 || query.is_partly_observed() || query.finished_before_attach() {
         return None;
     }
+    if let Some(clause) = query.verdict.as_ref().and_then(|verdict| verdict.text.diagnosis()) {
+        return Some(Cause { clause, detail: None });
+    }
     let recipients: Vec<PeerId> =
         lookup.peers.values().filter(|peer| peer.store_status.is_some()).map(|peer| peer.id).collect();
     if !recipients.is_empty() {
-        return explain_unconfirmed_stores(scene, query, &recipients);
+        return explain_unconfirmed_stores(scene, query, &recipients).or_else(|| explain_failed_stores(query, lookup));
     }
     let closest: Vec<PeerId> = lookup.closest_responders().map(|peer| peer.id).collect();
     if closest.is_empty() {
@@ -88,6 +92,23 @@ fn explain_unconfirmed_stores(scene: &Scene, query: &Query, recipients: &[PeerId
         format!("{} {} left.", names::in_sentence(scene, recipients), inflect(recipients.len(), "has", "have"))
     });
     (have_left || !query.stored_at.is_empty()).then(|| Cause { clause: "no copy is confirmed".to_owned(), detail })
+}
+
+/// Gives the commonest failure if every store has failed, unless a check has since shown what the peers did.
+fn explain_failed_stores(query: &Query, lookup: &Lookup) -> Option<Cause> {
+    let is_checked = query.store_checks.iter().flatten().any(|(_, check)| *check != StoreCheck::Unknown);
+    if !query.stored_at.is_empty() || is_checked {
+        return None;
+    }
+    let failed = lookup.peers.values().filter(|peer| peer.store_status == Some(StoreStatus::Failed));
+    let (failure, count) =
+        rank_by_count(failed.filter_map(|peer| Some((peer.failure.as_ref()?, 1)))).into_iter().next()?;
+    let reason = text::escape(&failure.to_string()).into_owned();
+    let may_be_refusal = !query.kind.is_provide() && matches!(failure, Failure::Reset | Failure::TimedOut);
+    Some(Cause {
+        clause: format!("{} failed ({reason})", pluralize(count, "store request")),
+        detail: may_be_refusal.then(|| "A peer whose store is full does not respond either.".to_owned()),
+    })
 }
 
 /// Names the peers that were sent a value, and turned out not to have stored it.

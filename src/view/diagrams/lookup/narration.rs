@@ -77,7 +77,9 @@ fn result_and_reason(scene: &Scene, query: &Query, lookup: &Lookup) -> Vec<Span<
         return [Span::styled(headline, style)].into_iter().chain(detail.map(Span::raw)).collect();
     }
 
-    let explanation = match cause::explain_delay(scene, query, lookup) {
+    // A slow lookup is not why a store has failed.
+    let has_failed_to_store = has_failed && query.store_requests > 0;
+    let explanation = match cause::explain_delay(scene, query, lookup).filter(|_| !has_failed_to_store) {
         Some(delay) if scene.state.paused.is_none() && !breaks_rule(scene, query) => Span::styled(delay, theme.strong),
         _ => progress(scene, query, lookup),
     };
@@ -506,6 +508,9 @@ fn format_result_count(scene: &Scene, lookup: &Lookup) -> String {
 /// Explains how many requests a running lookup sends at once, and when it will end.
 fn explain_running(scene: &Scene, query: &Query, lookup: &Lookup) -> String {
     let Lookup { num_results, alpha, .. } = *lookup;
+    if lookup.peers.is_empty() {
+        return "No peer has been queried yet. The routing table may be empty.".to_owned();
+    }
     if lookup.is_widened {
         return format!("Querying the {num_results} closest peers that are not slow.");
     }

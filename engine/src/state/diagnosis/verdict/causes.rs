@@ -7,6 +7,7 @@ use super::{
     failures::{describe_local_fault, describe_undialable_peer},
     into_warning,
     no_peers::advise_on_joining,
+    values::describe_oversized_value,
 };
 use crate::{
     dht::{Kind, MAX_K, RegionPutSummary},
@@ -25,7 +26,8 @@ pub(super) fn append_causes(verdict: &mut Verdict, query: &Query, state: &State)
     let main_cause = if verdict.is_ok() {
         describe_delay(query, state)
     } else {
-        describe_expired_copy(query, state).map(Message::from)
+        let diagnosis = describe_expired_copy(query, state).or_else(|| describe_oversized_value(query, state));
+        diagnosis.map(|text| Message::from(text).into_diagnosis())
     };
     let sybil_warning = state.density_from_query(query).and_then(|density| density.sybil_warning());
     let names_local_fault = query.responses == 0 && verdict.code == OutcomeCode::OpenFiles;

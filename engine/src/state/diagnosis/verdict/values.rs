@@ -222,12 +222,7 @@ pub(super) fn put_verdict(query: &Query, state: &State) -> Verdict {
         text.push_str("; no peer is known to hold the value. Run `put` again, or check with `copies`");
     } else if holder_count == 0 {
         let _ = write!(text, "; {local_result}");
-        if exceeds_default_message_size(query, state) {
-            text.push_str(
-                ". libp2p-kad limits a message to 16 KiB; store a smaller value, or call \
-                 `kad::Config::set_max_packet_size` on all nodes",
-            );
-        } else if !query.outcome.timed_out {
+        if !query.outcome.timed_out && describe_oversized_value(query, state).is_none() {
             text.push_str(results.refusal_hint());
         }
     }
@@ -249,11 +244,21 @@ pub(super) fn put_verdict(query: &Query, state: &State) -> Verdict {
     Verdict::new(code, text)
 }
 
-fn exceeds_default_message_size(query: &Query, state: &State) -> bool {
-    let Some(record) = state.records.find_value(&query.key) else { return false };
+/// Names libp2p-kad's limit if a tapped program has sent a value beyond it, and no peer has acknowledged that.
+pub(super) fn describe_oversized_value(query: &Query, state: &State) -> Option<String> {
+    let was_sent = query.store_requests > 0 || (query.finished_before_attach() && query.failures > 0);
+    if !state.is_tapped() || query.kind.is_provide() || !query.kind.stores() || !was_sent || !query.stored_at.is_empty()
+    {
+        return None;
+    }
     // The message contains the key twice.
-    let size = record.size.saturating_add(2 * query.key.bytes().len() + PUT_VALUE_OVERHEAD);
-    state.is_tapped() && size > MAX_REPORTED_VALUE
+    let size = state.records.find_value(&query.key)?.size;
+    let message_size = size.saturating_add(2 * query.key.bytes().len() + PUT_VALUE_OVERHEAD);
+    (message_size > MAX_REPORTED_VALUE).then(|| {
+        "libp2p-kad limits a message to 16 KiB; store a smaller value, or call `kad::Config::set_max_packet_size` on \
+         all nodes"
+            .to_owned()
+    })
 }
 
 /// Returns the verdict on an automatic republication or replication.
