@@ -178,7 +178,7 @@ impl<'a, W: Write> FileChecker<'a, W> {
 
         self.on_event(event, at, line_number)?;
         if let Some(details) = details {
-            self.replay.apply_details(details);
+            self.replay.apply_details(details, at);
         }
         Ok(())
     }

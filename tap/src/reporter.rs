@@ -3,6 +3,7 @@
 mod filtered;
 mod history;
 pub(crate) mod query_ids;
+pub(crate) mod rejections;
 mod removals;
 mod snapshot;
 
@@ -36,6 +37,7 @@ use crate::{
 };
 use filtered::FilteredRecords;
 use history::{FinishedQuery, History};
+use rejections::{Rejection, Rejections};
 use removals::RemovalDetector;
 
 /// How long to wait after a change before reporting the whole routing table. Changes tend to come in bursts.
@@ -69,6 +71,7 @@ pub(crate) struct Reporter {
     query_ids: QueryIds,
     running_queries: HashMap<kad::QueryId, RunningQuery>,
     history: History,
+    rejections: Rejections,
     /// Requests are counted only while there is a sink.
     requests: Requests<Instant>,
     /// This timer runs while the routing table has unreported changes.
@@ -130,6 +133,7 @@ impl Reporter {
             query_ids: QueryIds::new(Counter::default()),
             running_queries: HashMap::new(),
             history: History::default(),
+            rejections: Rejections::default(),
             requests: Requests::default(),
             table_timer: None,
         })
@@ -161,6 +165,7 @@ impl Reporter {
         }
         self.report_protocol_updates();
         self.report_store_changes(kad.store_mut());
+        self.report_rejected_call();
 
         if self.sinks.needs_snapshot() {
             let reader = reader.get_or_insert_with(|| Reader::attach(self.local_peer, kad));
@@ -324,6 +329,18 @@ impl Reporter {
         self.running_queries.insert(id, RunningQuery { kind, key, earlier_counts: QueryCounts::default(), call });
     }
 
+    pub(crate) fn on_call_rejected(&mut self, rejection: Rejection) {
+        self.rejections.add(rejection);
+        // The program may exit with the error, and never poll again.
+        self.report_rejected_call();
+    }
+
+    fn report_rejected_call(&mut self) {
+        if let Some(call) = self.local_peer.and_then(|local_peer| self.rejections.take_unreported(local_peer)) {
+            self.sinks.send_rejected_call(self.now(), call);
+        }
+    }
+
     /// Describes how a query was started. The call site is missing if the program bypassed the tap's methods.
     fn query_call<S: RecordStore + Send + 'static>(
         &mut self,
@@ -463,7 +480,7 @@ impl Reporter {
             for event in &snapshot {
                 self.removal_detector.on_event(event);
             }
-            self.sinks.send_snapshot(self.now(), snapshot);
+            self.sinks.send_snapshot(self.now(), snapshot, self.rejections.latest(local_peer).collect());
         }
 
         for report in reports {

@@ -19,7 +19,7 @@ pub trait Replayable: Clone + Send + Sync + 'static {
     fn apply(&mut self, event: Event, at: Timestamp) -> Milestone;
 
     /// Applies the details of a line. This is called right after its event has been applied.
-    fn apply_details(&mut self, _details: LineDetails) {}
+    fn apply_details(&mut self, _details: LineDetails, _at: Timestamp) {}
 
     /// Returns `true` if `event` is the first of the events that one key press of a presenter causes.
     fn is_before_press(&self, _event: &Event) -> bool {
@@ -103,7 +103,7 @@ impl<S: Replayable, R: Iterator<Item = PositionedItem>> Cursor<S, R> {
         self.current.events_applied += 1;
         let mut milestone = self.current.state.apply(event, at);
         if let Some(details) = details {
-            self.current.state.apply_details(details);
+            self.current.state.apply_details(details, at);
         }
 
         // The effects of a key press end where those of the next one start, or where the recording ends.

@@ -324,11 +324,12 @@ impl Replayable for ReplayModel {
         self.milestone(&event, at)
     }
 
-    fn apply_details(&mut self, details: LineDetails) {
+    fn apply_details(&mut self, details: LineDetails, at: Timestamp) {
         let Some(node) = self.visited.last_mut() else { return };
         let state = Arc::make_mut(&mut node.state);
         match details {
             LineDetails::Lookup(details) => state.apply_lookup_details(details),
+            LineDetails::RejectedCall(call) => state.on_call_rejected(*call, at),
             LineDetails::IdBits(bits) => {
                 state.id_bits = bits;
                 let ids = if self.demo.exists() { IdSpace::new(bits) } else { None };

@@ -8,7 +8,7 @@ use super::push_bounded;
 use crate::{
     command::{Effect, effect_of},
     dht::{Failure, Key, Kind, Multiaddr, PeerId, QueryId, Timestamp, name::display_key, truncate_chars},
-    event::{CommandId, CommandReply, ReplyDetail, Verdict, Warning},
+    event::{CommandId, CommandReply, RejectedCall, ReplyDetail, Verdict, Warning},
     format::{Message, pluralize},
     state::peers::is_goodbye,
 };
@@ -110,6 +110,8 @@ pub enum NoticeKind {
     Problem(String),
     /// The observed program did not poll its swarm for this long.
     NotPolled(Duration),
+    /// The observed program's store rejected one of its own calls.
+    CallRejected(Box<RejectedCall>),
     Warning(Warning),
 }
 
@@ -151,6 +153,10 @@ impl NoticeKind {
             Self::NotPolled(duration) => {
                 format!("the program did not poll its swarm for {} s", duration.as_secs()).into()
             }
+            Self::CallRejected(call) if call.count > 1 => {
+                format!("{}. {} calls have been rejected so far", call.describe(), call.count).into()
+            }
+            Self::CallRejected(call) => call.describe().into(),
             Self::Warning(warning) => warning.to_string().into(),
         };
         message.truncated(MAX_MESSAGE_CHARS)
@@ -206,7 +212,7 @@ impl NoticeKind {
             | Self::Listening(_)
             | Self::Success(_) => true,
             Self::PeersLost { failure, .. } => is_goodbye(failure),
-            Self::NotPolled(_) | Self::Warning(_) | Self::Problem(_) => false,
+            Self::NotPolled(_) | Self::CallRejected(_) | Self::Warning(_) | Self::Problem(_) => false,
         };
         if is_good { Tone::Success } else { Tone::Problem }
     }
@@ -335,6 +341,13 @@ impl Notices {
         let key_name = truncate_chars(&display_key(key), MAX_COMMAND_CHARS);
         let is_last = self.replacement_times.len() == MAX_REPLACEMENT_NOTICES;
         self.add(NoticeKind::ValueReplaced { key_name, publisher, is_last }, at);
+    }
+
+    /// Reports a rejected call in place of the last one with the same source and error, so that a flood is only counted.
+    pub(super) fn on_call_rejected(&mut self, call: RejectedCall, at: Timestamp) {
+        let is_alike = |earlier: &RejectedCall| earlier.source == call.source && earlier.error == call.error;
+        self.entries.retain(|notice| !matches!(&notice.kind, NoticeKind::CallRejected(earlier) if is_alike(earlier)));
+        self.add(NoticeKind::CallRejected(Box::new(call)), at);
     }
 
     /// Adds a notice. Always returns `true`, because the screen needs to be redrawn.

@@ -325,8 +325,8 @@ struct HistoryEntry {
     description: String,
 }
 
-/// Returns one line for each record that was removed or refused within the last minute, newest first. The oldest lines
-/// are dropped if there is no room for them.
+/// Returns one line for each record that was removed or refused within the last minute, and for a program's latest
+/// rejected calls, newest first. The oldest lines are dropped if there is no room for them.
 fn history_lines(scene: &Scene, area: Rect) -> Vec<Line<'static>> {
     let Scene { state, theme, now, .. } = *scene;
     if area.height < MIN_HEIGHT_FOR_HISTORY {
@@ -354,7 +354,12 @@ fn history_lines(scene: &Scene, area: Rect) -> Vec<Line<'static>> {
         );
         entries.push(HistoryEntry { at: removed.removed_at, marker: Span::styled(" - ", theme.quiet), description });
     }
-    for refused in state.records.recently_refused(now) {
+    for (at, call) in &state.program.rejected_calls {
+        let description = format!("{}: {}", text::format_ago(*at, now), call.describe());
+        entries.push(HistoryEntry { at: *at, marker: Span::styled(" ✗ ", theme.bad), description });
+    }
+    let is_listed_as_call = |sender: PeerId| sender == state.session.peer && !state.program.rejected_calls.is_empty();
+    for refused in state.records.recently_refused(now).filter(|refused| !is_listed_as_call(refused.sender)) {
         let sender = names::short(scene, &refused.sender);
         let subject = item_name(scene, &refused.identity);
         let ago = text::format_ago(refused.refused_at, now);

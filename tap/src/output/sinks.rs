@@ -25,6 +25,7 @@ use crate::{
     output::{
         poll_monitor::{PollMonitor, forward_lines},
         query_summary::QuerySummarizer,
+        rejected_call::RejectedCall,
         rotating_file::RotatingFile,
         socket::Socket,
     },
@@ -52,9 +53,11 @@ enum Message {
         event: NodeEvent,
         wanted: NonZeroUsize,
     },
+    RejectedCall(Timestamp, Box<RejectedCall>),
     Snapshot {
         at: Timestamp,
         events: Vec<NodeEvent>,
+        rejected_calls: Vec<RejectedCall>,
         audience: Audience,
     },
 }
@@ -246,12 +249,12 @@ impl Sinks {
     }
 
     /// Queues a snapshot for the sinks that need one.
-    pub(crate) fn send_snapshot(&mut self, at: Timestamp, events: Vec<NodeEvent>) {
+    pub(crate) fn send_snapshot(&mut self, at: Timestamp, events: Vec<NodeEvent>, rejected_calls: Vec<RejectedCall>) {
         let Some(sender) = &self.sender else { return };
         self.shared.snapshot_requested.store(false, Ordering::Relaxed);
 
         let audience = if self.overflowed_at.is_some() { Audience::All } else { Audience::Waiting };
-        self.overflowed_at = match sender.try_send(Message::Snapshot { at, events, audience }) {
+        self.overflowed_at = match sender.try_send(Message::Snapshot { at, events, rejected_calls, audience }) {
             Ok(()) => None,
             Err(_) => Some(Instant::now()),
         };
@@ -265,6 +268,10 @@ impl Sinks {
     /// Like [`Self::send_event`], for the start of a query that looks for `wanted` peers.
     pub(crate) fn send_query_started(&mut self, at: Timestamp, event: NodeEvent, wanted: NonZeroUsize) {
         self.send(Message::QueryStarted { at, event, wanted });
+    }
+
+    pub(crate) fn send_rejected_call(&mut self, at: Timestamp, call: RejectedCall) {
+        self.send(Message::RejectedCall(at, Box::new(call)));
     }
 
     fn send(&mut self, message: Message) {
@@ -317,7 +324,10 @@ impl Encoder {
                     Message::QueryStarted { at, event, wanted } => {
                         self.summarizer.encode_with_wanted(&mut self.buffer, at, &event, wanted);
                     }
-                    Message::Snapshot { at, events, audience } => self.send_snapshot(at, &events, audience),
+                    Message::RejectedCall(at, call) => self.buffer.push_fields(at, call.event_name, &call),
+                    Message::Snapshot { at, events, rejected_calls, audience } => {
+                        self.send_snapshot(at, &events, &rejected_calls, audience);
+                    }
                 }
                 if self.buffer.bytes().len() >= CHUNK_SIZE {
                     self.flush();
@@ -328,7 +338,13 @@ impl Encoder {
         }
     }
 
-    fn send_snapshot(&mut self, at: Timestamp, events: &[NodeEvent], audience: Audience) {
+    fn send_snapshot(
+        &mut self,
+        at: Timestamp,
+        events: &[NodeEvent],
+        rejected_calls: &[RejectedCall],
+        audience: Audience,
+    ) {
         self.flush();
 
         let mut recipients = mem::take(&mut *lock(&self.shared.new_sinks));
@@ -350,6 +366,9 @@ impl Encoder {
         self.sinks = recipients;
         for event in events {
             self.summarizer.encode(&mut self.buffer, at, event);
+        }
+        for call in rejected_calls {
+            self.buffer.push_fields(at, call.event_name, call);
         }
         self.flush();
         self.sinks.splice(..0, up_to_date);

@@ -3,7 +3,7 @@
 //! Method resolution prefers these inherent methods to the ones reached through `Deref`, so the program does not need
 //! to change its calls.
 
-use std::num::NonZeroUsize;
+use std::{num::NonZeroUsize, panic::Location};
 
 use libp2p::{
     PeerId,
@@ -13,7 +13,7 @@ use libp2p::{
     },
 };
 
-use crate::Tap;
+use crate::{Key, RpcKind, Tap, reporter::rejections::Rejection};
 
 impl<S: RecordStore + Send + 'static> Tap<S> {
     /// Calls [`libp2p::kad::Behaviour::get_closest_peers`] and records the call site.
@@ -55,9 +55,13 @@ impl<S: RecordStore + Send + 'static> Tap<S> {
     /// Returns an error if the local store rejects the record.
     #[track_caller]
     pub fn put_record(&mut self, record: Record, quorum: Quorum) -> Result<QueryId, store::Error> {
-        let id = self.kad.put_record(record, quorum)?;
-        self.record_call_site(id, Some(quorum));
-        Ok(id)
+        let key = record.key.clone();
+        let result = self.kad.put_record(record, quorum);
+        match &result {
+            Ok(id) => self.record_call_site(*id, Some(quorum)),
+            Err(error) => self.record_rejection(&key, RpcKind::PutValue, error),
+        }
+        result
     }
 
     /// Calls [`libp2p::kad::Behaviour::put_record_to`] and records the call site.
@@ -88,9 +92,13 @@ impl<S: RecordStore + Send + 'static> Tap<S> {
     /// Returns an error if the local store rejects the provider record.
     #[track_caller]
     pub fn start_providing(&mut self, key: RecordKey) -> Result<QueryId, store::Error> {
-        let id = self.kad.start_providing(key)?;
-        self.record_call_site(id, None);
-        Ok(id)
+        let provided_key = key.clone();
+        let result = self.kad.start_providing(key);
+        match &result {
+            Ok(id) => self.record_call_site(*id, None),
+            Err(error) => self.record_rejection(&provided_key, RpcKind::AddProvider, error),
+        }
+        result
     }
 
     /// Calls [`libp2p::kad::Behaviour::get_providers`] and records the call site.
@@ -99,5 +107,13 @@ impl<S: RecordStore + Send + 'static> Tap<S> {
         let id = self.kad.get_providers(key);
         self.record_call_site(id, None);
         id
+    }
+
+    #[track_caller]
+    fn record_rejection(&mut self, key: &RecordKey, kind: RpcKind, error: &store::Error) {
+        if let Some(reporter) = &mut self.reporter {
+            let key = Key::new(key.to_vec());
+            reporter.on_call_rejected(Rejection { key, kind, error: error.clone(), location: Location::caller() });
+        }
     }
 }

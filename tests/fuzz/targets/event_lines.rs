@@ -25,7 +25,7 @@ fuzz_target!(|bytes: &[u8]| {
         encoder.encode(recorded.at, &recorded.event, &Derived::Nothing);
         model.apply(recorded.event, recorded.at);
         if let Some(details) = recorded.details {
-            model.apply_details(details);
+            model.apply_details(details, recorded.at);
         }
     }
 });

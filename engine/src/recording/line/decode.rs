@@ -249,6 +249,9 @@ impl Decoder {
                 lists_initial_peers: head.known.is_some(),
             }));
         }
+        if let Some(Event::Node(NodeEvent::RecordRefused { .. } | NodeEvent::ProviderRefused { .. })) = event {
+            details = serde_json::from_str(line).ok().map(LineDetails::RejectedCall);
+        }
         Ok(Decoded { line: head.to_line(at, event), details, position_error })
     }
 }

@@ -1,15 +1,21 @@
 //! The facts that an external program reports through the tap, and the advice for its author that follows from them.
 
-use std::time::Duration;
+use std::{collections::VecDeque, time::Duration};
 
 use crate::{
-    dht::{AddressScope, Key, Kind, Multiaddr, NodeEvent, Obstacle, PeerId, Timestamp, sanitize_message},
+    dht::{
+        AddressScope, Failure, Key, Kind, Multiaddr, NodeEvent, Obstacle, PeerId, Reply, Rpc, RpcKind, Timestamp,
+        sanitize_message,
+    },
+    event::RejectedCall,
     format::{format_peer_count, inflect},
-    state::{HashMap, Peer, PeerStatus, Query, State, notices::NoticeKind},
+    state::{HashMap, Peer, PeerStatus, Query, State, notices::NoticeKind, push_bounded},
 };
 
 /// Limit on the expired copies remembered. The tap's initial snapshot cannot contain more.
 const MAX_EXPIRED_COPIES: usize = 5_120;
+/// Limit on the rejected calls remembered, which is as many as a snapshot lists.
+const MAX_REJECTED_CALLS: usize = 5;
 
 /// What an external program has reported about its node.
 #[derive(Clone, Debug, Default)]
@@ -22,6 +28,8 @@ pub struct ProgramReport {
     pub is_store_unreadable: bool,
     /// When the program stopped polling its swarm, or `None` if it is polling.
     pub not_polled_since: Option<Timestamp>,
+    /// The latest calls that kad has rejected, oldest first, each with its time.
+    pub rejected_calls: VecDeque<(Timestamp, RejectedCall)>,
     /// The DHT servers that have connected, each with the reason, if any, why it is not in the routing table.
     servers: HashMap<PeerId, Option<Obstacle>>,
     /// The values whose local copy has expired.
@@ -70,6 +78,26 @@ impl ProgramReport {
 }
 
 impl State {
+    pub fn on_call_rejected(&mut self, call: RejectedCall, now: Timestamp) {
+        self.notices.on_call_rejected(call.clone(), now);
+        push_bounded(&mut self.program.rejected_calls, (now.before(call.ago), call), MAX_REJECTED_CALLS);
+    }
+
+    /// Lists a peer's record that a tapped program has refused. kad does not say why.
+    pub(in crate::state) fn detect_program_refusal(&mut self, rpc: &Rpc, now: Timestamp) {
+        let is_refusal = rpc.reply == Some(Reply::Refused) && self.is_tapped();
+        let Some(key) = rpc.key.as_ref().filter(|_| is_refusal) else { return };
+        let failure = Failure::Other("the store may be full".to_owned());
+        self.records.refused(key, rpc.kind == RpcKind::PutValue, rpc.peer, &failure, now);
+
+        let notice = NoticeKind::Problem(
+            "the program refused a peer's record; its store may be full (see `MemoryStoreConfig`)".to_owned(),
+        );
+        if self.notices.newest_first().all(|earlier| earlier.kind != notice) {
+            self.notices.add(notice, now);
+        }
+    }
+
     /// Adds a notice if `event` shows that the program is polling its swarm again. Returns whether one was added.
     pub(in crate::state) fn detect_resumed_polling(&mut self, event: &NodeEvent, now: Timestamp) -> bool {
         let is_polling = match event {
@@ -216,6 +244,12 @@ impl Query {
             _ => false,
         };
         !has_result && self.started_before_attach()
+    }
+
+    /// Returns kad's own ID for the query as a program would log it, such as `QueryId(125)`.
+    pub fn kad_id(&self) -> Option<String> {
+        let number: u64 = self.call.as_ref()?.kad.parse().ok()?;
+        Some(format!("QueryId({number})"))
     }
 
     /// Returns the name of the error that the program received, if any.

@@ -167,6 +167,9 @@ fn describe(scene: &Scene, request: &ReceivedRequest) -> String {
         .map_or_else(|| "a key".to_owned(), |key| text::escape_key(&scene.state.key_label(key), MAX_TEXT_WIDTH));
     match (request.kind, request.reply) {
         _ if returns_own_value(scene.state, request) => format!("sent back {key}; you kept yours"),
+        (RpcKind::PutValue | RpcKind::AddProvider, Some(Reply::Refused)) if scene.state.is_tapped() => {
+            format!("sent {key}, which was refused: the store may be full")
+        }
         (RpcKind::PutValue | RpcKind::AddProvider, Some(Reply::Refused)) => format!("sent {key}, which was refused"),
         (RpcKind::PutValue | RpcKind::AddProvider, Some(Reply::Ignored)) => format!("sent {key}, which was ignored"),
         (RpcKind::PutValue | RpcKind::AddProvider, Some(Reply::Passed)) => format!("sent {key} to the program"),
