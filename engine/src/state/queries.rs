@@ -15,12 +15,12 @@ use std::{
 
 use super::{Peers, Query};
 use crate::{
-    dht::{Cause, Outcome, PeerId, QueryCall, QueryId, QueryReturn, Rpc, Timestamp},
+    dht::{Cause, Outcome, PeerId, QueryCall, QueryId, QueryReturn, Rpc, SessionInfo, Timestamp},
     event::CommandId,
 };
 use query::RequestTotals;
 
-/// Limit on the finished queries kept, which is enough to scroll back through a lecture. The oldest is dropped first.
+/// Limit on the finished queries kept, which is enough to scroll back through a lecture.
 const MAX_FINISHED_QUERIES: usize = 500;
 /// Limit on the queries of upkeep among them, which would otherwise push out the user's within seconds.
 const MAX_FINISHED_UPKEEP_QUERIES: usize = 6;
@@ -33,6 +33,7 @@ pub struct Queries {
     running: BTreeMap<QueryId, Query>,
     /// The finished queries, newest first. They rarely change, so clones of the state share them.
     finished: VecDeque<Arc<Query>>,
+    has_overflowed: bool,
 }
 
 impl Queries {
@@ -57,6 +58,11 @@ impl Queries {
 
     pub fn is_empty(&self) -> bool {
         self.len() == 0
+    }
+
+    /// Returns whether finished queries have been dropped for lack of room.
+    pub fn has_overflowed(&self) -> bool {
+        self.has_overflowed
     }
 
     /// Returns the running queries, oldest first.
@@ -144,21 +150,35 @@ impl Queries {
         id: QueryId,
         totals: RequestTotals,
         outcome: Outcome,
-        local_id: &PeerId,
+        session: &SessionInfo,
         now: Timestamp,
     ) -> bool {
         let Some(mut query) = self.running.remove(&id) else { return false };
-        query.finish(totals, outcome, local_id, now);
+        query.finish(totals, outcome, &session.peer, now);
         self.finished.push_front(Arc::new(query));
         let upkeep = self.finished.iter().enumerate().filter(|(_, query)| query.is_upkeep && query.deferral.is_none());
         if let Some(excess) = upkeep.map(|(index, _)| index).nth(MAX_FINISHED_UPKEEP_QUERIES) {
             self.finished.remove(excess);
         }
         if self.finished.len() > MAX_FINISHED_QUERIES {
-            // A command is still waiting for a query with pending checks.
-            let oldest = self.finished.iter().rposition(|query| !query.has_pending_checks());
-            self.finished.remove(oldest.filter(|index| *index > 0).unwrap_or(MAX_FINISHED_QUERIES));
+            self.finished.remove(self.most_expendable(session));
+            self.has_overflowed = true;
         }
         true
+    }
+
+    /// Returns the index of the finished query to drop, which is never the newest.
+    ///
+    /// One round of a program's republishes would push out all of its own queries, so automatic ones go first.
+    fn most_expendable(&self, session: &SessionInfo) -> usize {
+        let oldest = |predicate: &dyn Fn(&Query) -> bool| {
+            self.finished.iter().rposition(|query| predicate(query)).filter(|index| *index > 0)
+        };
+        let is_background = |query: &Query| session.program.is_some() && query.cause == Cause::Automatic;
+        oldest(&|query| is_background(query) && query.verdict.as_ref().is_some_and(|verdict| verdict.is_ok()))
+            .or_else(|| oldest(&is_background))
+            // A command is still waiting for a query with pending checks.
+            .or_else(|| oldest(&|query| !query.has_pending_checks()))
+            .unwrap_or(MAX_FINISHED_QUERIES)
     }
 }

@@ -93,7 +93,8 @@ fn title(scene: &Scene, inside: Rect, has_detail: bool) -> Vec<Part> {
         title.push(part(1, format!("{in_flight} {activity}"), theme.active));
     }
     if state.queries.len() > in_flight {
-        title.push(part(2, format!("{} done", state.queries.len() - in_flight), theme.quiet));
+        let qualifier = if state.queries.has_overflowed() { "last " } else { "" };
+        title.push(part(2, format!("{qualifier}{} done", state.queries.len() - in_flight), theme.quiet));
     }
     let received = usize::try_from(state.requests.received_count()).unwrap_or(usize::MAX);
     if received > 0 {

@@ -92,7 +92,13 @@ impl History {
         push_bounded(&mut self.closed_connections, events, MAX_CLOSED_CONNECTIONS);
     }
 
+    /// Automatic queries are dropped first, or one round of republishes would push out the program's own.
     pub(super) fn add_finished_query(&mut self, query: FinishedQuery) {
+        if self.finished_queries.len() == MAX_FINISHED_QUERIES
+            && let Some(index) = self.finished_queries.iter().position(|query| query.kind.is_automatic())
+        {
+            self.finished_queries.remove(index);
+        }
         push_bounded(&mut self.finished_queries, query, MAX_FINISHED_QUERIES);
     }
 

@@ -462,7 +462,7 @@ fn bootstrap_keeps_its_last_lookups() {
     assert_eq!(query.lookup().and_then(|lookup| lookup.end_reason), None, "the last lookup is still running");
 
     let totals = RequestTotals { requests: 30, responses: 30, failures: 0 };
-    queries.on_finished(id, totals, Outcome::default(), &PeerId::random(), at_secs(31));
+    queries.on_finished(id, totals, Outcome::default(), &crate::dht::SessionInfo::new(PeerId::random()), at_secs(31));
     assert_eq!(queries.get(id).and_then(Query::lookup).and_then(|lookup| lookup.ended), Some(at_secs(31)));
 }
 
