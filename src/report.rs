@@ -113,18 +113,18 @@ fn format_records(view: SessionView, node: Option<PeerId>) -> Result<String, Str
 
     let RecordCounts { values, providers } = state.records.counts();
     let mut lines = vec![format_record_counts(values, providers)];
-    lines.extend(state.records.iter().map(|(_, record)| format_record(record, demo, now)));
+    lines.extend(state.records.iter().map(|(_, record)| format_record(record, state, demo, now)));
     Ok(lines.join("\n"))
 }
 
 const MAX_EXPIRY_IN_SECONDS: Duration = Duration::from_secs(120);
 
-fn format_record(record: &RecordEntry, demo: &DemoNetwork, now: Timestamp) -> String {
+fn format_record(record: &RecordEntry, state: &State, demo: &DemoNetwork, now: Timestamp) -> String {
     let provider = record.identity.provider().map(|peer| peer_name(demo, &peer));
     let title = format_record_name(&display_key_among(&record.identity.key, demo.ids), provider.as_deref());
 
     let sender = record.sender().map(|peer| peer_name(demo, &peer));
-    let origin = format_record_origin(record.origin(), sender.as_deref());
+    let origin = format_record_origin(&state.session, record.origin(), sender.as_deref());
 
     let expiry = match record.expires_at.map(|at| at.since(now)) {
         None => "never expires".to_owned(),

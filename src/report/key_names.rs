@@ -2,7 +2,11 @@
 
 use std::borrow::Cow;
 
-use kadscope_engine::{command::CommandSpec, format::Message, state::notices::NoticeKind};
+use kadscope_engine::{
+    command::CommandSpec,
+    format::Message,
+    state::{State, notices::NoticeKind},
+};
 
 /// The commands that open a pane or page, each with the key that does the same.
 const PAGE_KEYS: [(&str, &str); 7] = [
@@ -47,10 +51,13 @@ pub fn expand_page_references(definition: &str) -> String {
 }
 
 /// Returns the message of a notice, followed by the key of the page that tells more.
-pub(crate) fn notice_with_hint(notice: &NoticeKind) -> Message {
+pub(crate) fn notice_with_hint(notice: &NoticeKind, state: &State) -> Message {
     let hint = match notice {
         NoticeKind::ValueReplaced { .. } => " (see F7)",
         NoticeKind::GuestJoined(_) => " (see F6)",
+        NoticeKind::QueryFinished { has_shortened_value: true, .. } if state.session.program.is_some() => {
+            ". For the whole value, press F4 and Enter"
+        }
         NoticeKind::QueryFinished { has_shortened_value: true, .. } => {
             ". For the whole value, press F4 and Enter, or use `get --output FILE KEY`"
         }

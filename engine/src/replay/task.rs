@@ -380,7 +380,8 @@ impl ReplayTask {
             end,
             link,
             event_index: position,
-            event_count: overview.event_count,
+            // A live viewer can be ahead of the index.
+            event_count: overview.event_count.max(position),
             is_fully_read: overview.is_complete,
             marks: Arc::new(overview.marks),
             micros_per_mark: overview.micros_per_mark,

@@ -23,8 +23,8 @@ use std::{
 use super::{HashMap, push_bounded};
 use crate::{
     dht::{
-        Failure, Key, MAX_REPORTED_VALUE, MAX_SHOWN, PeerId, RecordOrigin, RemovalReason, StoredProvider, StoredRecord,
-        Timestamp,
+        Failure, Key, MAX_REPORTED_VALUE, MAX_SHOWN, PeerId, RecordOrigin, RemovalReason, SessionInfo, StoredProvider,
+        StoredRecord, Timestamp,
     },
     format::pluralize,
 };
@@ -554,9 +554,10 @@ pub fn format_record_counts(value_count: usize, provider_count: usize) -> String
 }
 
 /// Describes how a record reached the store, as in `replicated by n3`.
-pub fn format_record_origin(origin: RecordOrigin, sender: Option<&str>) -> String {
+pub fn format_record_origin(session: &SessionInfo, origin: RecordOrigin, sender: Option<&str>) -> String {
     let by_sender = sender.map(|sender| format!(" by {sender}")).unwrap_or_default();
     match origin {
+        RecordOrigin::Typed if session.program.is_some() => "from the program".to_owned(),
         RecordOrigin::Typed => "typed here".to_owned(),
         RecordOrigin::Put => format!("sent{by_sender}"),
         RecordOrigin::Replicated => format!("replicated{by_sender}"),

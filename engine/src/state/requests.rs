@@ -131,6 +131,8 @@ pub struct RequestLog {
     identify_samples: VecDeque<Duration>,
     /// The number of requests that were never sent because the dial failed.
     dial_failures: PerKind<u64>,
+    /// The part of `sent_totals` that was observed. A snapshot has only the totals, and no failures.
+    observed_sent: PerKind<u64>,
     /// The number of attempted requests that have not been sent, whatever became of their dial.
     unsent_totals: PerKind<u64>,
     /// The failed outbound requests by failure code.
@@ -187,6 +189,7 @@ impl RequestLog {
                 // A request whose connection has closed is sent again after a dial. It counts only once.
                 if was_dialing || !after_dial {
                     increment(&mut self.sent_totals[kind_index]);
+                    increment(&mut self.observed_sent[kind_index]);
                     self.activity.current_mut(now).sent[kind_index] += 1;
                     self.rates.current_mut(now).sent += 1;
                 }
@@ -293,10 +296,15 @@ impl RequestLog {
         }
     }
 
-    /// Returns the number of outbound requests of one kind that were attempted. As in a query's counts, this includes
-    /// those that were never sent.
+    /// Returns the number of outbound requests of one kind that were attempted while they were observed, which is
+    /// the period that failures cover. As in a query's counts, this includes those that were never sent.
     pub fn attempted(&self, kind: RpcKind) -> u64 {
-        self.total(Direction::Out, kind).saturating_add(self.unsent_totals[kind as usize])
+        self.observed_sent[kind as usize].saturating_add(self.unsent_totals[kind as usize])
+    }
+
+    /// Returns whether the totals include requests that were sent before they were observed.
+    pub fn has_unobserved_requests(&self) -> bool {
+        self.sent_count() > saturating_sum(&self.observed_sent)
     }
 
     /// Returns the number of outbound requests of one kind that were sent, or whose dial failed.

@@ -181,6 +181,7 @@ impl<'a> Term<'a> {
         words.into_iter().flatten().any(|word| self.matches_own_words(word))
             || source.is_some_and(|source| self.matches_text(source))
             || query.id.to_string() == self.pattern
+            || (self.state.is_tapped() && query.kad_id().is_some_and(|id| self.matches_own_words(&id)))
             || self.matches_key(&query.key)
             || query.values.iter().any(|found| self.matches_bytes(value_prefix(&found.value)))
             || query.format_result().is_some_and(|result| self.matches_result(&result))
@@ -197,7 +198,11 @@ impl<'a> Term<'a> {
             self.state.is_unsent(record).then_some("not sent"),
         ];
         words.into_iter().flatten().any(|word| self.matches_own_words(word))
-            || self.matches_own_words(&format_record_origin(record.origin(), record.sender().map(|_| "")))
+            || self.matches_own_words(&format_record_origin(
+                &self.state.session,
+                record.origin(),
+                record.sender().map(|_| ""),
+            ))
             || (provider.is_none() && self.pattern.trim_end_matches(" B").parse() == Ok(record.size))
             || self.matches_key(&record.identity.key)
             || record.value.as_deref().is_some_and(|value| self.matches_bytes(value_prefix(value)))

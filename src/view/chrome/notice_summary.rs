@@ -35,7 +35,7 @@ pub(crate) fn summarize_notices<'a>(
             );
         }
         let NoticeKind::Listening(address) = notice else {
-            return Some(summary(notice_with_hint(notice).without_confirmation()));
+            return Some(summary(notice_with_hint(notice, state).without_confirmation()));
         };
 
         let mut best_address = address;

@@ -173,7 +173,7 @@ impl Page {
         for notice in notices.into_iter().rev().filter(|notice| is_shown(notice, state)) {
             html += &result_paragraph(
                 notice.kind.tone(),
-                &scene.demo.render(&scene.state.label_key_in(&notice_with_hint(&notice.kind))),
+                &scene.demo.render(&scene.state.label_key_in(&notice_with_hint(&notice.kind, scene.state))),
             );
         }
         if let Some(refused) = &ui.prompt().refused {

@@ -45,7 +45,7 @@ pub(crate) fn write(page: &mut PageWriter, scene: &Scene) {
         let time = format!("{wall_clock}{:>1$}  ", text::format_session_time(notice.at), time_width - wall_clock.len());
         let lines = notice::notice_lines(
             scene.theme,
-            &names::render_result(scene, &notice_with_hint(&notice.kind)),
+            &names::render_result(scene, &notice_with_hint(&notice.kind, scene.state)),
             NoticeMark::new(scene.state, &notice.kind),
             text_width,
             usize::MAX,
@@ -101,7 +101,7 @@ pub(crate) fn write_notice(page: &mut PageWriter, scene: &Scene, number: u64) {
     }
     page.blank_line();
 
-    let message = names::render_result(scene, &notice_with_hint(&notice.kind));
+    let message = names::render_result(scene, &notice_with_hint(&notice.kind, scene.state));
     page.lines.extend(notice::notice_lines(
         scene.theme,
         &message,

@@ -73,7 +73,10 @@ fn write_history(page: &mut PageWriter, scene: &Scene, record: &RecordEntry) {
     page.heading("History");
     let arrivals = record.arrivals.iter().rev().map(|arrival| {
         let from = arrival.sender.map(|from| names::full(scene, &from));
-        (arrival.is_observed.then_some(arrival.at), format_record_origin(arrival.origin, from.as_deref()))
+        (
+            arrival.is_observed.then_some(arrival.at),
+            format_record_origin(&scene.state.session, arrival.origin, from.as_deref()),
+        )
     });
     let transfers = record.transfers.iter().rev();
     let transfers = transfers.map(|(at, transfer)| (Some(*at), transfer.describe(|peer| names::full(scene, peer))));
@@ -122,7 +125,7 @@ fn write_details(page: &mut PageWriter, scene: &Scene, record: &RecordEntry) {
     }
 
     let from = record.sender().map(|from| names::full(scene, &from));
-    page.field("origin", &format_record_origin(record.origin(), from.as_deref()));
+    page.field("origin", &format_record_origin(&scene.state.session, record.origin(), from.as_deref()));
     if record.arrival_count > 0 {
         page.field(
             "",
@@ -155,11 +158,11 @@ fn write_schedule(page: &mut PageWriter, scene: &Scene, record: &RecordEntry) {
 
     let resend = match state.records.schedule.next_resend(record, &state.session, now) {
         _ if state.is_unsent(record) => "as soon as a server is reachable; no peer has received it yet".to_owned(),
-        NextResend::At(_) if !scene.knows_settings() => "unknown (kad does not expose its interval)".to_owned(),
         NextResend::At(at) if runs_upkeep(&state.session) => format!("in about {}", format_remaining(at.since(now))),
         NextResend::At(at) => {
             format!("in about {} (estimated, because kad does not expose its timers)", format_remaining(at.since(now)))
         }
+        NextResend::Unknown if !scene.knows_settings() => "unknown (kad does not expose its interval)".to_owned(),
         NextResend::Unknown => "time not known".to_owned(),
         NextResend::Never => "–".to_owned(),
     };
@@ -192,8 +195,11 @@ pub(crate) fn write_node_store(page: &mut PageWriter, scene: &Scene) {
         return;
     }
     for (_, record) in state.records.iter().take(MAX_LISTED_RECORDS) {
-        let origin =
-            format_record_origin(record.origin(), record.sender().map(|from| names::short(scene, &from)).as_deref());
+        let origin = format_record_origin(
+            &scene.state.session,
+            record.origin(),
+            record.sender().map(|from| names::short(scene, &from)).as_deref(),
+        );
         let value = if record.identity.provider().is_none() { format_value(record) } else { String::new() };
         let label = format!(
             "{:>9}  {:<24}  {origin}  {value}",

@@ -194,7 +194,11 @@ fn draw_rows(canvas: &mut Canvas, area: Rect, scene: &Scene, rows: Vec<(Row, &Re
                 let origin = if let Some(replacement) = &record.replacement {
                     Span::styled(format!("replaced by {}", short_name(replacement.publisher)), scene.theme.active)
                 } else {
-                    let origin = format_record_origin(record.origin(), record.sender().map(short_name).as_deref());
+                    let origin = format_record_origin(
+                        &state.session,
+                        record.origin(),
+                        record.sender().map(short_name).as_deref(),
+                    );
                     Span::styled(origin, record_style(scene, record))
                 };
                 line::truncate(origin.into(), width)
@@ -213,7 +217,7 @@ fn draw_rows(canvas: &mut Canvas, area: Rect, scene: &Scene, rows: Vec<(Row, &Re
                 .up_to(max_expiry_width),
             |record, width| format_expiry(scene, record, width),
         )
-        .with(Column::number("republish").expendability(7).width(9), |record, _| {
+        .with(Column::number("republish").expendability(7).width(9).only_if(scene.knows_settings()), |record, _| {
             match state.records.schedule.next_resend(record, &state.session, now) {
                 NextResend::At(at) => format!("~{}", format_remaining(at.since(now))),
                 NextResend::Unknown => "not known".to_owned(),

@@ -19,7 +19,8 @@ use crate::dht::{Kind, REPLICATION_INTERVAL, REPROVIDE_INTERVAL, RecordOrigin, S
 pub enum NextResend {
     /// The record will be resent at about this time.
     At(Timestamp),
-    /// Upkeep counts from the arrival of the record, which came before a snapshot or a restart.
+    /// Another program does not report its intervals. Upkeep counts from the arrival of the record, which may have come
+    /// before a snapshot or a restart.
     Unknown,
     Never,
 }
@@ -56,7 +57,8 @@ impl ResendSchedule {
     /// Returns when a record will be resent.
     pub fn next_resend(&self, record: &RecordEntry, session: &SessionInfo, now: Timestamp) -> NextResend {
         let lacks_arrival = runs_upkeep(session) && record.last_arrived_at().is_none();
-        if lacks_arrival && self.next_run_for(record, session, now).is_some() {
+        let is_unknown = lacks_arrival || session.program.is_some();
+        if is_unknown && self.next_run_for(record, session, now).is_some() {
             return NextResend::Unknown;
         }
         self.estimate(record, session, now).map_or(NextResend::Never, NextResend::At)

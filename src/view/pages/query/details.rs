@@ -51,14 +51,15 @@ pub(crate) fn lines(scene: &Scene, query: &Query, lookup: &Lookup, width: u16) -
     if lookup.dropped > 0 {
         page.field("not listed", &format!("{} that the lookup did not query", format_peer_count(lookup.dropped)));
     }
-    write_origin(&mut page, query);
+    write_origin(&mut page, scene, query);
     page.field("quorum", &format!("{} needed", query.quorum_size));
     page.field("key hash", &hex(lookup.target.bytes()));
     page.lines
 }
 
-fn write_origin(page: &mut PageWriter, query: &Query) {
+fn write_origin(page: &mut PageWriter, scene: &Scene, query: &Query) {
     let origin = match query.cause {
+        Cause::Command(_) if scene.state.session.program.is_some() => "by the program".to_owned(),
         Cause::Command(command_id) => format!("by command {command_id}"),
         Cause::Automatic if query.kind.asks_each() => "by `copies --every`".to_owned(),
         Cause::Automatic => "automatically".to_owned(),

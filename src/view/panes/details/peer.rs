@@ -82,7 +82,12 @@ fn title(scene: &Scene, peer: &Peer) -> Vec<Part> {
 
 fn write_connection(page: &mut PageWriter, scene: &Scene, peer: &Peer) {
     let Scene { theme, now, .. } = *scene;
-    let when = |time| text::format_ago(time, now);
+    // A snapshot does not say how old its connections are.
+    let when = |time| match scene.ui.playback().filter(|_| scene.state.snapshot_at == Some(time)) {
+        Some(playback) if playback.source_name.is_some() => "before this viewer attached".to_owned(),
+        Some(_) => "before the recording began".to_owned(),
+        None => text::format_ago(time, now),
+    };
     let status = match (peer.status, &peer.last_failure, peer.connected_at) {
         (PeerStatus::Connected, _, Some(at)) if peer.direction == Some(Direction::In) => {
             Line::raw(format!("it dialed this node {}", when(at)))

@@ -168,7 +168,6 @@ fn write_facts(page: &mut PageWriter, scene: &Scene, record: &RecordEntry) {
     page.optional_field("sender", record.sender().map(|peer| names::short(scene, &peer)));
 
     let resend = match state.records.schedule.next_resend(record, &state.session, now) {
-        NextResend::At(_) if !scene.knows_settings() => "time not known".to_owned(),
         NextResend::At(at) => format!("in about {}", format_remaining(at.since(now))),
         NextResend::Unknown => "time not known".to_owned(),
         NextResend::Never => "not by this node".to_owned(),
@@ -216,6 +215,9 @@ fn arrivals(scene: &Scene, record: &RecordEntry) -> Vec<HistoryEntry> {
             (Some(sender), _, Some(_)) => format!("{sender} replaced your value"),
             (Some(sender), RecordOrigin::Replicated, _) => format!("{sender} replicated it"),
             (Some(sender), _, _) => format!("{sender} sent it"),
+            (None, RecordOrigin::Typed, _) if scene.state.session.program.is_some() => {
+                "the program stored it".to_owned()
+            }
             (None, RecordOrigin::Typed, _) => "you stored it here".to_owned(),
             (None, _, _) => "it was already here".to_owned(),
         };

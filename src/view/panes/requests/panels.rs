@@ -149,6 +149,7 @@ pub(super) fn draw_failures(canvas: &mut Canvas, area: Rect, scene: &Scene) {
     let inside = draw_panel(canvas, area, scene, "Failures", rate);
     if failed == 0 {
         let note = match attempts {
+            0 if state.requests.has_unobserved_requests() => "Earlier failures are not known.".to_owned(),
             0 => "No outgoing requests yet.".to_owned(),
             _ => format!("None, out of {attempts} attempted."),
         };
@@ -221,7 +222,9 @@ pub(super) fn draw_types(canvas: &mut Canvas, area: Rect, scene: &Scene) {
     let log = &state.requests;
     let started = text::format_ago(state.records.schedule.started_at, now);
     // The tap counts requests only while it has a viewer or is recording.
-    let period = if state.session.program.is_some() {
+    let period = if log.has_unobserved_requests() {
+        "only “in” and “sent” include earlier requests".to_owned()
+    } else if state.session.program.is_some() {
         "while the program was observed".to_owned()
     } else {
         format!("since the node started {started}")

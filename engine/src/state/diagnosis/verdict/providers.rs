@@ -58,7 +58,10 @@ pub(super) fn provide_verdict(query: &Query, state: &State) -> Verdict {
         text +=
             Message::from(format!("{subject} discarded the record (limit of {limit} per key reached)")).into_cause();
     }
-    text.push_str(&ignored_announcement_suffix(query, state));
+    match advise_on_external_address(query, state) {
+        Some(advice) => text += Message::from(". ") + advice,
+        None => text.push_str(&ignored_announcement_suffix(query, state)),
+    }
     text.push_str(&failures.cause_suffix());
     text.push_str(timeout_suffix(query));
 
@@ -108,6 +111,25 @@ fn explain_failed_announcement(responder_count: usize, failures: &FailureSummary
         .with_details(failures.cause_suffix() + ". Run `provide` again")
 }
 
+/// Advises a program whose announcement had no address. After the first, this only confirms what is known.
+fn advise_on_external_address(query: &Query, state: &State) -> Option<Message> {
+    let has_no_address = state.program.external_addresses.as_ref().is_some_and(Vec::is_empty);
+    if state.session.program.is_none() || !(has_no_address || query.outcome.is_unused) {
+        return None;
+    }
+    let advice = Message::from(
+        "The announcement included no address, so only recipients that have this node in their routing table can tell \
+         others how to reach it. Call `Swarm::add_external_address` with a reachable address",
+    );
+    let was_advised = |earlier: &Query| {
+        earlier.kind == Kind::Provide
+            && earlier.id != query.id
+            && earlier.verdict.is_some()
+            && !earlier.stored_at.is_empty()
+    };
+    Some(if state.queries.iter().any(was_advised) { advice.into_confirmation() } else { advice })
+}
+
 /// Describes the peers that are known to ignore the announcement, which they do without reporting an error. The text is
 /// empty if there are none.
 fn ignored_announcement_suffix(query: &Query, state: &State) -> String {
@@ -118,12 +140,6 @@ fn ignored_announcement_suffix(query: &Query, state: &State) -> String {
     let go_count = count_ignoring(AgentQuirks::rejects_long_key);
     let total = js_count + go_count;
 
-    let has_no_address = state.program.external_addresses.as_ref().is_some_and(Vec::is_empty);
-    if state.session.program.is_some() && (has_no_address || query.outcome.is_unused) {
-        return ". The announcement included no address, so only recipients that have this node in their routing table \
-                can tell others how to reach it. Call `Swarm::add_external_address` with a reachable address"
-            .to_owned();
-    }
     if query.outcome.is_unused && total < query.stored_at.len() {
         return ". The announcement included no externally reachable address. Go, JavaScript and Python peers will \
                 ignore the announcement. Other peers will return it only if this node is in their routing table. Set \
