@@ -234,6 +234,9 @@ impl From<&PingReport> for Message {
         }
         match (failure, round_trips.len()) {
             (None, _) => message,
+            (Some(Failure::NoProtocol), 0) => {
+                message + "; the peer is up, but does not support ping. To check its DHT, use `ask PEER KEY`"
+            }
             (Some(failure), 0) => message + format!("; the first round trip failed: {failure}"),
             (Some(failure), count) => {
                 message + format!("; {count} of {PING_ROUND_TRIPS} succeeded before one failed: {failure}")
