@@ -185,6 +185,11 @@ pub async fn run(mut config: Config) -> Result<ExitReason, Error> {
     }
 }
 
+/// Completes once `progress` has not changed for `limit`. Its sender must stay alive.
+async fn wait_for_silence(mut progress: watch::Receiver<()>, limit: Duration) {
+    while let Ok(Ok(())) = timeout(limit, progress.changed()).await {}
+}
+
 /// Runs commands on a node in another process. They continue even if standard output has been closed.
 ///
 /// # Errors
@@ -196,9 +201,11 @@ pub async fn attach(config: AttachConfig) -> Result<ExitReason, Error> {
 
     let mut stop_signal = pin!(session::shutdown_signal()?);
     let forwarder = Forwarder::default();
+    let (progress_tx, progress) = watch::channel(());
     let connecting = spawn_blocking({
         let forwarder = forwarder.clone();
-        move || ScriptSession::connect(&target, &forwarder)
+        let progress_tx = progress_tx.clone();
+        move || ScriptSession::connect(&target, &forwarder, move || progress_tx.send_replace(()))
     });
     let limit = command_timeout.map_or(Duration::MAX, |limit| limit.max(MIN_CONNECT_TIMEOUT));
     let session = select! {
@@ -206,13 +213,10 @@ pub async fn attach(config: AttachConfig) -> Result<ExitReason, Error> {
             forwarder.kill();
             return Ok(ExitReason::Signal(signal));
         }
-        connected = timeout(limit, connecting) => {
-            let Ok(connected) = connected else {
-                forwarder.kill();
-                return Err(connection_error(OpenError::TimedOut(limit)));
-            };
-            connected.map_err(|_| Error::Panicked)?.map_err(connection_error)?
+        () = wait_for_silence(progress, limit) => {
+            return Err(connection_error(OpenError::TimedOut { limit, last_error: forwarder.kill() }));
         }
+        connected = connecting => connected.map_err(|_| Error::Panicked)?.map_err(connection_error)?,
     };
     let ScriptSession { observed, commands, history_start, host_program, closed } = session;
 

@@ -91,9 +91,13 @@ pub enum OpenError {
     /// The connection was closed before the first line arrived, for the given reason.
     #[error("no events received: {0}")]
     ClosedBeforeFirstLine(String),
-    /// The node did not send its history in this time.
-    #[error("no response within {}; the program may be suspended or overloaded", crate::format::format_exact_duration(*.0))]
-    TimedOut(std::time::Duration),
+    /// The node did not send its history in time. A forwarding command may have said why.
+    #[error(
+        "no response within {}; {}",
+        crate::format::format_exact_duration(*.limit),
+        .last_error.as_deref().unwrap_or("the program may be suspended or overloaded")
+    )]
+    TimedOut { limit: std::time::Duration, last_error: Option<String> },
     #[error("the node exited or closed the connection")]
     Closed,
     #[error("no such file or socket; is the node running?")]

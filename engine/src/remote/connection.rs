@@ -89,8 +89,16 @@ impl Drop for ChildProcess {
     }
 }
 
+/// Ends a process. It gets SIGTERM first, so that ssh can restore the terminal after its prompt for a password.
 fn kill(child: &Mutex<Child>) -> io::Result<ExitStatus> {
     let mut child = child.lock();
+    #[cfg(unix)]
+    if matches!(child.try_wait(), Ok(None)) {
+        use rustix::process::{Pid, Signal, kill_process};
+
+        let _ = kill_process(Pid::from_child(&child), Signal::TERM);
+        wait_briefly_until(|| !matches!(child.try_wait(), Ok(None)));
+    }
     // This fails harmlessly if the process has already exited.
     let _ = child.kill();
     child.wait()
@@ -98,14 +106,20 @@ fn kill(child: &Mutex<Child>) -> io::Result<ExitStatus> {
 
 /// A handle with which another thread can end the forwarding command of a connection that is still being opened.
 #[derive(Clone, Default)]
-pub struct Forwarder(Arc<OnceLock<Arc<Mutex<Child>>>>);
+pub struct Forwarder(Arc<OnceLock<ForwardingCommand>>);
+
+struct ForwardingCommand {
+    child: Arc<Mutex<Child>>,
+    errors: Arc<Mutex<ErrorTail>>,
+}
 
 impl Forwarder {
-    /// Kills the command, if one has been started.
-    pub fn kill(&self) {
-        if let Some(child) = self.0.get() {
-            let _ = kill(child);
-        }
+    /// Ends the command, if one has been started. Returns the last error that it had printed by then.
+    pub fn kill(&self) -> Option<String> {
+        let ForwardingCommand { child, errors } = self.0.get()?;
+        let last_error = errors.lock().to_line();
+        let _ = kill(child);
+        last_error
     }
 }
 
@@ -135,8 +149,8 @@ impl Connection {
     /// Like [`Self::open`] without a viewer's ID, but lets `forwarder` end the wait.
     pub(super) fn open_with(place: &AttachTarget, forwarder: &Forwarder) -> Result<Self, OpenError> {
         let mut connection = Self::start(place)?;
-        if let Some(process) = &connection.process {
-            forwarder.0.get_or_init(|| Arc::clone(&process.child));
+        if let Some(ChildProcess { child, errors, .. }) = &connection.process {
+            forwarder.0.get_or_init(|| ForwardingCommand { child: Arc::clone(child), errors: Arc::clone(errors) });
         }
         connection.read_first_event()?;
         Ok(connection)

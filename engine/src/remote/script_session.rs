@@ -3,7 +3,7 @@
 //! Unlike a viewer, a script does not identify itself, so a `pause` outlasts it. It does not reconnect either.
 
 use std::{
-    io::{BufRead as _, Write},
+    io::{self, BufRead as _, BufReader, Read, Write},
     mem,
     sync::{Arc, mpsc as std_mpsc},
     thread,
@@ -15,7 +15,7 @@ use tokio::sync::{mpsc, oneshot};
 
 use super::{
     AttachTarget,
-    connection::{Connection, Forwarder},
+    connection::{Connection, EventReader, Forwarder},
     write_line,
 };
 use crate::{
@@ -54,16 +54,41 @@ enum History {
     Complete,
 }
 
+/// Calls `on_progress` each time that it has read something.
+struct ReportingReader<F> {
+    reader: EventReader,
+    on_progress: F,
+}
+
+impl<F: Fn()> Read for ReportingReader<F> {
+    fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
+        // The last read has succeeded, and this one may block.
+        (self.on_progress)();
+        self.reader.read(buffer)
+    }
+}
+
 impl ScriptSession {
     /// Connects to a node, and blocks until its history has been applied.
     ///
+    /// `on_progress` is called whenever bytes have arrived, but only if the node marks the end of its history. Any other
+    /// source could go on forever.
+    ///
     /// # Errors
     /// Returns an error if the connection cannot be established.
-    pub fn connect(target: &AttachTarget, forwarder: &Forwarder) -> Result<Self, OpenError> {
+    pub fn connect(
+        target: &AttachTarget,
+        forwarder: &Forwarder,
+        on_progress: impl Fn() + Send + 'static,
+    ) -> Result<Self, OpenError> {
         let mut connection = Connection::open_with(target, forwarder)?;
         let writer = connection.writer.take().ok_or(OpenError::Closed)?;
         let host_program = connection.host_program.take();
         let has_acks = connection.has_acks;
+        if has_acks {
+            let reader = ReportingReader { reader: connection.reader, on_progress };
+            connection.reader = BufReader::new(Box::new(reader));
+        }
 
         let (history_start, session) = match decode_line(&connection.first_line) {
             Ok(

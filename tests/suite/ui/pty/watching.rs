@@ -25,24 +25,26 @@ fn script_gives_up_on_a_suspended_node() {
 }
 
 #[test]
+fn script_waits_for_a_history_that_arrives_slowly() {
+    let server = Server::start(&[]);
+    let slow_link =
+        r#""$0" attach --lines "$1" | { for _ in 1 2 3 4; do read -r l; printf '%s\n' "$l"; sleep 1; done; cat; }"#;
+    let mut attach = kadscope();
+    attach.args(["attach", "--timeout", "3s", "-c", "id", "--", "sh", "-c", slow_link, KADSCOPE_BIN, &server.socket()]);
+    let output = attach.run_to_end().expect("failed to start");
+    assert!(output.status.success(), "{}", stderr_text(&output));
+}
+
+#[test]
 fn forwarding_command_ends_with_the_script() {
     let folder = temp_dir();
     let pid_file = path_in(&folder, "pid");
     let mut attach = kadscope();
-    attach.args([
-        "attach",
-        "--timeout",
-        "3s",
-        "-c",
-        "id",
-        "--",
-        "sh",
-        "-c",
-        r#"echo $$ >"$0"; exec sleep 600"#,
-        &pid_file,
-    ]);
+    let script = r#"echo $$ >"$0"; trap 'touch "$0.term"; exit' TERM; echo no route >&2; while sleep 0.01; do :; done"#;
+    attach.args(["attach", "--timeout", "3s", "-c", "id", "--", "sh", "-c", script, &pid_file]);
     let output = attach.run_to_end().expect("failed to start");
-    assert_contains(&stderr_text(&output), "no response within 3s");
+    assert_contains(&stderr_text(&output), "no response within 3s; no route");
+    assert!(folder.path().join("pid.term").exists(), "the command got no SIGTERM");
 
     let pid = read_file(&folder, "pid");
     let probe = Command::new("sh").args(["-c", "kill -0 $0", pid.trim()]).stderr(Stdio::null()).status();
