@@ -27,12 +27,12 @@ pub(crate) fn record_statuses(scene: &Scene, query: &Query, lookup: &Lookup) -> 
     Findings::new(scene, query).map(|findings| findings.statuses(lookup)).unwrap_or_default()
 }
 
-/// Returns whether a finished query's headline no longer holds: a copy or provider was lost, the value has changed, or
-/// a record has arrived that the query missed. Losses on the nodes in `admitted` do not count.
+/// Returns whether a finished query's headline no longer holds: a copy or provider was lost, the value has changed or
+/// spread, or a record has arrived that the query missed. Losses on the nodes in `admitted` do not count.
 pub(super) fn is_outdated(scene: &Scene, query: &Query, admitted: &[PeerId]) -> bool {
     let (Some(lookup), Some(_)) = (query.lookup(), query.finished) else { return false };
     let Some(findings) = Findings::new(scene, query) else { return false };
-    let Changes { is_value_replaced, has_arrival, lost_providers, .. } = &findings.changes;
+    let Changes { is_value_replaced, has_arrival, has_spread, lost_providers, .. } = &findings.changes;
     let is_change = |peer: &PeerId, status: &Status| match status.mark {
         Mark::Lost => !admitted.contains(peer),
         // A demo may know that the value was outdated even when the query found it.
@@ -43,6 +43,7 @@ pub(super) fn is_outdated(scene: &Scene, query: &Query, admitted: &[PeerId]) -> 
     let names_holders = query.kind != Kind::Providers;
     *is_value_replaced
         || *has_arrival
+        || *has_spread
         || lost_providers.iter().any(|peer| !admitted.contains(peer))
         || (names_holders && findings.statuses(lookup).iter().any(|(peer, status)| is_change(peer, status)))
 }

@@ -19,6 +19,8 @@ pub struct Changes {
     pub lacks_own_copy: bool,
     /// Whether a value or a provider has turned up that the query did not find.
     pub has_arrival: bool,
+    /// Whether the record that the query stored has reached further peers.
+    pub has_spread: bool,
     /// Whether a peer has sent the record again, and so probably to the other holders too.
     pub is_renewed: bool,
     /// The query's providers that have gone or withdrawn.
@@ -39,6 +41,10 @@ impl State {
         let lacks_own_copy = holders.own.is_none() && self.knows_own_record(&key);
         let mut changes = Changes { lacks_own_copy, is_renewed: log.received_at > Some(end), ..Changes::default() };
 
+        if query.kind.stores() {
+            let mut news = log.peers.iter().filter(|(peer, seen)| seen.at > end && !query.stored_at.contains(peer));
+            changes.has_spread = news.any(|(peer, _)| matches!(holders.get(peer), Holding::Copy | Holding::Sent));
+        }
         if subject.kind == RecordKind::Provider {
             let providers = self.providers(&query.key, oracle, now);
             let reported = self.reported_providers(query);

@@ -68,6 +68,16 @@ async fn headline_becomes_history_when_a_missed_record_arrives() {
 }
 
 #[tokio::test]
+async fn headline_becomes_history_when_a_record_spreads() {
+    let steps = ["join alice", "join bob", "alice: put a b", "alice: provide film", "alice: copies a"];
+    let mut network = begin(Setup::Regular, &steps).await;
+    assert_hides(&lookup(&network, "alice", Kind::Put), PREFIX);
+    play_checked(&mut network, "join carol").await;
+    await_history(&network, Kind::Put, "bob", "stored it").await;
+    await_history(&network, Kind::Provide, "bob", "sent").await;
+}
+
+#[tokio::test]
 async fn own_row_follows_the_store() {
     let steps = ["join alice", "join bob", "alice: put a b", "alice: get a", "alice: provide film"];
     let mut network = begin(Setup::Regular, &steps).await;
