@@ -51,16 +51,17 @@ impl Overlay {
             Topic::Pane(Pane::Buckets) => (right, vec![panes.peers, panes.records, right, console]),
             _ => (left, vec![left, panes.requests, console]),
         };
-        let room = Rect { height: column.bottom().max(console.bottom()) - column.y, ..column };
+        // In a short window, the console is in the same column, and the overlay may need its rows.
+        let shares_column = console.x == column.x && console.right() <= column.right();
+        let room = if shares_column { column.union(console) } else { column };
         let mut overlay = Self::new(scene, topic, room);
         match topic {
             Topic::Pane(Pane::Peers) => {}
             Topic::Pane(Pane::Buckets) => {
                 overlay.area.y = column.bottom().saturating_sub(overlay.area.height).max(column.y);
             }
-            // In a short window, the console is in the same column. If the overlay reaches into the console, cover the
-            // whole column, because a partly visible console is of no use.
-            _ if console.right() <= column.right() && overlay.covers(console) => overlay.area = room,
+            // A partly visible console is of no use.
+            _ if overlay.covers(console) => overlay.area = room,
             // Cover the panes of the left column completely: a few leftover rows would only be clutter.
             _ => overlay.area.height = overlay.area.height.max(column.height),
         }

@@ -58,6 +58,13 @@ fn question_mark_explains_what_is_shown() {
 }
 
 #[test]
+fn explanation_ends_above_the_command_pane() {
+    for (width, height) in [(80, 24), (120, 30)] {
+        assert_shows(&demo_network(200).after(Action::Explain).screen(width, height), "╭ Command");
+    }
+}
+
+#[test]
 fn help_on_iterative_and_recursive_explains_referrals() {
     for word in ["iterative", "recursive"] {
         let screen = lonely().with_typed(&format!("help {word}")).after(Action::Submit).screen(200, 55);
