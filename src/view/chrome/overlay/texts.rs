@@ -1,6 +1,9 @@
 //! The texts with which the `?` overlay explains each pane and page. Terms not explained here are in the glossary.
 
-use kadscope_engine::state::{Query, queries::lookup::PeerStage};
+use kadscope_engine::{
+    event::RecordKind,
+    state::{Query, queries::lookup::PeerStage},
+};
 use ratatui::layout::Rect;
 
 use crate::{
@@ -61,20 +64,21 @@ pub(super) fn explain(scene: &Scene, topic: Topic) -> Explanation {
 
 fn lookup(query: &Query) -> Explanation {
     let has_hops = query.lookup_peers().any(|peer| peer.depth > 0 && peer.stage == PeerStage::Responded);
+    let mut notes = Vec::new();
+    if RecordKind::for_query(query.kind) == RecordKind::Provider {
+        notes.push("The content stays on the provider, and the closest nodes store its address.");
+    }
+    if has_hops {
+        notes.push("Hop 1 comes from your routing table, and each hop refers you to the next.");
+        notes.push("Requests are never forwarded: your node sends each one.");
+    }
     Explanation {
         title: "Reading a lookup",
         answer: Answer::new(
             "Each row is a peer, and down is closer to the key.",
             "Rows are sorted by the XOR distance between their hash and the key's. Bold bits match the key.",
         ),
-        notes: if has_hops {
-            vec![
-                "Hop 1 comes from your routing table, and each hop refers you to the next.",
-                "Requests are never forwarded: your node sends each one.",
-            ]
-        } else {
-            Vec::new()
-        },
+        notes,
         keys: &[(";", "diagram or timeline"), ("Alt-P", "pause; Space steps")],
     }
 }
