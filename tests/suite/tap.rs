@@ -1,6 +1,8 @@
 //! End-to-end tests of `kadscope-tap`, using programs that embed it the way its users do.
 
 #[cfg(unix)]
+mod busy;
+#[cfg(unix)]
 mod mistakes;
 mod rules;
 #[cfg(unix)]

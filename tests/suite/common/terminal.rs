@@ -39,6 +39,7 @@ pub(crate) mod key {
     pub(crate) const F4: &str = "\x1bOS";
     pub(crate) const F5: &str = "\x1b[15~";
     pub(crate) const F6: &str = "\x1b[17~";
+    pub(crate) const F7: &str = "\x1b[18~";
     pub(crate) const F8: &str = "\x1b[19~";
     pub(crate) const HOME: &str = "\x1b[H";
     pub(crate) const LEFT: &str = "\x1b[D";

@@ -46,7 +46,7 @@ fn room_key() -> RecordKey {
     RecordKey::new(&"room")
 }
 
-fn tapped_server(peer_id: PeerId) -> Tap<MemoryStore> {
+pub(super) fn tapped_server(peer_id: PeerId) -> Tap<MemoryStore> {
     Tap::new(kad_server(peer_id, default_config())).peer_id(peer_id)
 }
 

@@ -1,6 +1,10 @@
 //! Scripts and health checks report an outage.
 
-use std::process::{Command, Stdio};
+use std::{
+    io::Write as _,
+    os::unix::net::UnixStream,
+    process::{Command, Stdio},
+};
 
 use super::{path_in, read_file, server::Server};
 use crate::common::{
@@ -9,6 +13,7 @@ use crate::common::{
     process::{KADSCOPE_BIN, RunToEnd as _, kadscope, loopback_args, stderr_text},
     temp_dir,
     terminal::Terminal,
+    wait::wait_until,
 };
 
 #[test]
@@ -22,6 +27,18 @@ fn script_gives_up_on_a_suspended_node() {
 
     assert_eq!(output.status.code(), Some(2));
     assert_contains(&stderr_text(&output), "no response within 3s; the program may be suspended");
+}
+
+#[test]
+fn node_drops_a_viewer_that_stops_reading() {
+    let server = Server::start(&[]);
+    let mut suspended = UnixStream::connect(server.socket()).expect("failed to connect");
+    let value = "x".repeat(15_000);
+    let puts: Vec<String> = (0..400).map(|number| format!("put {number} {value}")).collect();
+    server.send(&puts.join("\n"));
+    // Reading would revive the viewer. An empty write fails once the node has closed the connection.
+    wait_until(|| suspended.write(&[]).is_err(), || "the viewer was not dropped".to_owned());
+    server.attach();
 }
 
 #[test]
