@@ -22,7 +22,7 @@ use kadscope::{
 };
 use kadscope_engine::{
     dht::{
-        Bucket, Cause, Direction, Entry, Key, Kind, NodeEvent, Outcome, PeerId, Phase, Position, QueryId, Rpc, RpcKind,
+        Bucket, Direction, Entry, Key, Kind, NodeEvent, Outcome, PeerId, Phase, Position, QueryId, RpcKind,
         SessionInfo, Timestamp, Via,
     },
     event::{CrawlPlan, Event, NodeIndex, RecordKind, VisitedPeer, Warning},
@@ -31,6 +31,7 @@ use kadscope_engine::{
         demo::{DemoNode, LifecycleState},
         resolve_peer_name,
     },
+    testing::{outbound_rpc, query_started},
 };
 use ratatui::{Terminal, backend::TestBackend};
 
@@ -80,7 +81,7 @@ impl Fixture {
     }
 
     fn start_query(&mut self, query: QueryId, kind: Kind, key: Key, known: Vec<PeerId>) {
-        self.apply(NodeEvent::QueryStarted { query, kind, key, cause: Cause::Command(query.0), known });
+        self.apply(query_started(query, kind, key, known));
     }
 
     /// Runs a lookup in the demo network to its end. Each response has peers that share three more bits with the key.
@@ -117,16 +118,7 @@ impl Fixture {
     }
 
     fn report_request(&mut self, now: Timestamp, peer: PeerId, phase: Phase) {
-        let rpc = Rpc {
-            direction: Direction::Out,
-            kind: RpcKind::GetValue,
-            phase,
-            peer,
-            key: None,
-            query: Some(LATEST_QUERY),
-            late: false,
-            reply: None,
-        };
+        let rpc = outbound_rpc(Some(LATEST_QUERY), RpcKind::GetValue, peer, phase);
         self.state.apply(&NodeEvent::Rpc(rpc).into(), now);
     }
 

@@ -19,11 +19,12 @@ use std::{
 use fastrand::Rng;
 use kadscope_engine::{
     dht::{
-        Cause, Change, Direction, Failure, Key, Kind, Multiaddr, NodeEvent, Outcome, PeerId, Phase, Position, QueryId,
+        Change, Direction, Failure, Key, Kind, Multiaddr, NodeEvent, Outcome, PeerId, Phase, Position, QueryId,
         RoutingChange, Rpc, RpcKind, SessionInfo, Timestamp, Via,
     },
     event::Event,
     state::State,
+    testing::{inbound_rpc, outbound_rpc, query_started},
 };
 use memory::resident_memory_kb;
 
@@ -168,16 +169,10 @@ impl EventGenerator {
     fn next_event(&mut self) -> NodeEvent {
         let peer = self.random_peer();
         match self.rng.u32(0..100) {
-            0..45 => NodeEvent::Rpc(Rpc {
-                direction: Direction::In,
-                kind: [RpcKind::FindNode, RpcKind::GetValue, RpcKind::PutValue][self.rng.usize(0..3)],
-                phase: Phase::Asked { after_dial: false },
-                peer,
-                key: Some(Key::new(self.random_peer().to_bytes())),
-                query: None,
-                late: false,
-                reply: None,
-            }),
+            0..45 => {
+                let kind = [RpcKind::FindNode, RpcKind::GetValue, RpcKind::PutValue][self.rng.usize(0..3)];
+                NodeEvent::Rpc(inbound_rpc(kind, peer, Key::new(self.random_peer().to_bytes())))
+            }
             45..69 => self.next_query_event(),
             69..79 => NodeEvent::Rtt { peer, rtt: Duration::from_micros(self.rng.u64(200..200_000)) },
             79..89 => self.toggle_random_connection(),
@@ -219,22 +214,16 @@ impl EventGenerator {
         self.query_count += 1;
         let queried = self.random_peers(8);
 
-        let mut events = VecDeque::from([NodeEvent::QueryStarted {
-            query,
-            kind: Kind::Get,
-            key: query_key(query),
-            cause: Cause::Command(query.0),
-            known: self.random_peers(20),
-        }]);
+        let mut events = VecDeque::from([query_started(query, Kind::Get, query_key(query), self.random_peers(20))]);
         for (index, peer) in queried.iter().enumerate() {
             let needs_dial = index >= 5;
             if needs_dial {
-                events.push_back(outbound_rpc(*peer, query, Phase::Dialing));
+                events.push_back(request(*peer, query, Phase::Dialing));
             }
-            events.push_back(outbound_rpc(*peer, query, Phase::Asked { after_dial: needs_dial }));
+            events.push_back(request(*peer, query, Phase::Asked { after_dial: needs_dial }));
             if index >= 4 {
                 let phase = Phase::Answered { closer: self.random_peers(20), unroutable: 0 };
-                events.push_back(outbound_rpc(queried[index - 4], query, phase));
+                events.push_back(request(queried[index - 4], query, phase));
             }
         }
 
@@ -277,17 +266,8 @@ impl EventGenerator {
     }
 }
 
-fn outbound_rpc(peer: PeerId, query: QueryId, phase: Phase) -> NodeEvent {
-    NodeEvent::Rpc(Rpc {
-        direction: Direction::Out,
-        kind: RpcKind::GetValue,
-        phase,
-        peer,
-        key: Some(query_key(query)),
-        query: Some(query),
-        late: false,
-        reply: None,
-    })
+fn request(peer: PeerId, query: QueryId, phase: Phase) -> NodeEvent {
+    NodeEvent::Rpc(Rpc { key: Some(query_key(query)), ..outbound_rpc(Some(query), RpcKind::GetValue, peer, phase) })
 }
 
 fn print_event_mix(events: &[Event]) {

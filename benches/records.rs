@@ -19,11 +19,12 @@ use kadscope::{
 };
 use kadscope_engine::{
     dht::{
-        Bucket, Direction, Entry, Key, NodeEvent, PeerId, Phase, Position, QueryId, RecordOrigin, Reply, Rpc, RpcKind,
+        Bucket, Entry, Key, NodeEvent, PeerId, Phase, Position, QueryId, RecordOrigin, Reply, Rpc, RpcKind,
         SessionInfo, StoredRecord, Timestamp,
     },
     event::Event,
     state::{DemoNetwork, State},
+    testing::{inbound_rpc, outbound_rpc},
 };
 use memory::resident_memory_kb;
 use ratatui::{Terminal, backend::TestBackend};
@@ -157,15 +158,14 @@ fn record_event(index: usize, peers: &[PeerId]) -> Event {
 
 /// Returns a request that is inbound for even indices and outbound for odd ones.
 fn request_event(index: usize, peers: &[PeerId]) -> Event {
-    let direction = if index.is_multiple_of(2) { Direction::In } else { Direction::Out };
-    Event::Node(NodeEvent::Rpc(Rpc {
-        direction,
-        kind: RpcKind::ALL[index / 2 % 5],
-        phase: Phase::Asked { after_dial: false },
-        peer: peers[index % peers.len()],
-        key: Some(Key::new(format!("key {}", index % 1_000))),
-        query: (direction == Direction::Out).then_some(QueryId(index as u64 / 20)),
-        late: false,
-        reply: (direction == Direction::In).then_some(Reply::Closer(20)),
-    }))
+    let kind = RpcKind::ALL[index / 2 % 5];
+    let peer = peers[index % peers.len()];
+    let key = Key::new(format!("key {}", index % 1_000));
+    let rpc = if index.is_multiple_of(2) {
+        Rpc { reply: Some(Reply::Closer(20)), ..inbound_rpc(kind, peer, key) }
+    } else {
+        let query = QueryId(index as u64 / 20);
+        Rpc { key: Some(key), ..outbound_rpc(Some(query), kind, peer, Phase::Asked { after_dial: false }) }
+    };
+    NodeEvent::Rpc(rpc).into()
 }

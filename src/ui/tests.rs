@@ -18,15 +18,11 @@ use kadscope_engine::{
     event::{CommandId, Event, NodeIndex},
     replay::PlaybackState,
     state::{Query, demo::LifecycleState, resolve_peer_name},
-    testing::peer,
+    testing::{peer, query_started, query_started_by},
 };
 
 fn empty_state() -> State {
     State::new(SessionInfo { mdns: true, ..SessionInfo::new(peer(0)) })
-}
-
-fn query_started(id: u64, kind: Kind, key: &str, cause: Cause) -> Event {
-    Event::Node(NodeEvent::QueryStarted { query: QueryId(id), kind, key: Key::new(key), cause, known: Vec::new() })
 }
 
 fn peer_discovered(peer: PeerId) -> Event {
@@ -43,7 +39,7 @@ fn sample_state() -> State {
     let events = [
         Event::Node(NodeEvent::Connected { peer: peer(5), direction: Direction::Out, address }),
         Event::Node(NodeEvent::RoutingTable { buckets: vec![Bucket { cpl: 2, entries, pending: false }] }),
-        query_started(1, Kind::Get, "greeting", Cause::Command(1)),
+        query_started(QueryId(1), Kind::Get, Key::new("greeting"), Vec::new()).into(),
         Event::Node(NodeEvent::RecordFound { query: get, peer: Some(peer(5)), value: b"hello".to_vec() }),
         Event::Node(NodeEvent::QueryFinished {
             query: get,
@@ -52,7 +48,7 @@ fn sample_state() -> State {
             failed: 0,
             outcome: Outcome::default(),
         }),
-        query_started(2, Kind::Put, "name", Cause::Command(2)),
+        query_started(QueryId(2), Kind::Put, Key::new("name"), Vec::new()).into(),
     ];
 
     let mut state = empty_state();

@@ -216,7 +216,10 @@ mod tests {
     use libp2p::multihash::Multihash;
 
     use super::*;
-    use crate::dht::{Direction, Failure, Key, MAX_K};
+    use crate::{
+        dht::{Failure, Key, MAX_K},
+        testing::outbound_rpc,
+    };
 
     const QUERY_ID: u8 = 1;
 
@@ -239,16 +242,7 @@ mod tests {
     }
 
     fn send(estimator: &mut SizeEstimator<u8>, key: &str, peer: PeerId, phase: Phase) {
-        let rpc = Rpc {
-            direction: Direction::Out,
-            kind: RpcKind::FindNode,
-            phase,
-            peer,
-            key: Some(Key::new(key)),
-            query: None,
-            late: false,
-            reply: None,
-        };
+        let rpc = Rpc { key: Some(Key::new(key)), ..outbound_rpc(None, RpcKind::FindNode, peer, phase) };
         estimator.on_rpc(QUERY_ID, &rpc);
     }
 

@@ -393,6 +393,7 @@ mod tests {
     use crate::{
         dht::{Cause, Key, Kind, Outcome, Phase, RpcKind, Via},
         event::{Caption, CommandId},
+        testing::{outbound_rpc, query_started, query_started_by},
     };
 
     fn started_session() -> ReplayModel {
@@ -449,13 +450,7 @@ mod tests {
         let address = "/memory/1".parse().expect("a valid address");
         let connected = NodeEvent::Connected { peer, direction: Direction::Out, address };
         let discovered = NodeEvent::PeerDiscovered { peer, via: Via::Dial, addresses: Vec::new() };
-        let query = |id| NodeEvent::QueryStarted {
-            query: QueryId(id),
-            kind: Kind::Get,
-            key: Key::new("a"),
-            cause: Cause::Command(1),
-            known: vec![peer],
-        };
+        let query = |id| query_started_by(Cause::Command(1), QueryId(id), Kind::Get, Key::new("a"), vec![peer]);
         // A node that has just started sends no snapshot, but after the gap it does.
         let before_gap = vec![session(), discovered, connected, query(1), query(2)];
         let after_gap = vec![session(), NodeEvent::Requests(Box::default()), query(2)];
@@ -499,19 +494,13 @@ mod tests {
         let mut past = started_session();
         let command = |line: &str| Event::Command { command_id: CommandId(1), line: line.to_owned() };
         let caption = |text: &str| Event::Caption(Caption::plain(text).into());
-        let query_started = Event::Node(NodeEvent::QueryStarted {
-            query: QueryId(1),
-            kind: Kind::Get,
-            key: Key::new("a"),
-            cause: Cause::Command(1),
-            known: Vec::new(),
-        });
+        let started = Event::Node(query_started(QueryId(1), Kind::Get, Key::new("a"), Vec::new()));
         let events = [
             (caption("1 of 3  Where?"), false),
             (command("pause"), false),
             (Event::Paused, false),
             (command("get a"), true),
-            (query_started, false),
+            (started, false),
             (command("step"), true),
             (Event::Stepped { step: 1, queried_peers: Vec::new() }, false),
             (command("resume"), true),
@@ -534,16 +523,7 @@ mod tests {
         let near = PeerId::random();
         let far = PeerId::random();
         let rpc = |peer, kind, phase| {
-            Event::Node(NodeEvent::Rpc(Rpc {
-                direction: Direction::Out,
-                kind,
-                phase,
-                peer,
-                key: Some(key.clone()),
-                query: Some(query),
-                late: false,
-                reply: None,
-            }))
+            Event::Node(NodeEvent::Rpc(Rpc { key: Some(key.clone()), ..outbound_rpc(Some(query), kind, peer, phase) }))
         };
         let asked = |peer| rpc(peer, RpcKind::FindNode, Phase::Asked { after_dial: false });
         let answered = |peer| rpc(peer, RpcKind::FindNode, Phase::Answered { closer: Vec::new(), unroutable: 0 });
@@ -552,7 +532,7 @@ mod tests {
         let outcome = Outcome::default();
 
         let milestones = round_milestones(vec![
-            Event::Node(NodeEvent::QueryStarted { query, kind: Kind::Closest, key: key.clone(), cause, known }),
+            Event::Node(query_started_by(cause, query, Kind::Closest, key.clone(), known)),
             asked(near),
             asked(far),
             answered(near),

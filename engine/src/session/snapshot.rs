@@ -190,6 +190,7 @@ mod tests {
         dht::{Bucket, Cause, Entry, Key, Kind, PeerId, Position, QueryId, SessionInfo, Via},
         event::CrawlPlan,
         event::event_names,
+        testing::query_started_by,
     };
 
     #[test]
@@ -198,14 +199,7 @@ mod tests {
         let key = Key::new("a");
         for event in [
             Event::Paused,
-            NodeEvent::QueryStarted {
-                query: QueryId(1),
-                kind: Kind::Get,
-                key: key.clone(),
-                cause: Cause::Automatic,
-                known: Vec::new(),
-            }
-            .into(),
+            query_started_by(Cause::Automatic, QueryId(1), Kind::Get, key.clone(), Vec::new()).into(),
             NodeEvent::RecordStored(Box::new(StoredRecord::new(key, 1))).into(),
             NodeEvent::PeerDiscovered { peer: PeerId::random(), via: Via::Kad, addresses: Vec::new() }.into(),
             Event::QuorumChanged { quorum: Quorum::All },

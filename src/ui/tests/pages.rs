@@ -4,6 +4,7 @@ use super::*;
 use kadscope_engine::{
     event::{CommandId, CommandReply, ReplyDetail, Warning},
     replay::PlayerCommand,
+    testing::query_started,
 };
 
 #[test]
@@ -65,13 +66,7 @@ fn enter_on_lookup_row_opens_its_peer() {
     let mut state = sample_state();
     let known = (1..=4).map(peer).collect();
     let key = Key::new("greeting");
-    let started = Event::Node(NodeEvent::QueryStarted {
-        query: QueryId(7),
-        kind: Kind::Get,
-        key,
-        cause: Cause::Command(7),
-        known,
-    });
+    let started = Event::Node(query_started(QueryId(7), Kind::Get, key, known));
     state.apply(&started, Timestamp::from(Duration::from_secs(2)));
     let rows: Vec<PeerId> = state
         .queries
@@ -128,7 +123,8 @@ fn typed_query_is_followed_until_another_is_selected() {
     let followed = |ui: &Ui, state: &State| ui.followed_query(state).map(|query| query.id.0);
     assert_eq!(followed(&ui, &empty_state()), None);
     assert_eq!(followed(&ui, &state), Some(2), "the newest typed query is followed");
-    let automatic = |id, kind| query_started(id, kind, "x", Cause::Automatic);
+    let automatic =
+        |id, kind| Event::Node(query_started_by(Cause::Automatic, QueryId(id), kind, Key::new("x"), Vec::new()));
     state.apply(&automatic(3, Kind::Closest), Timestamp::from(Duration::from_secs(2)));
     assert_eq!(followed(&ui, &state), Some(2), "an automatic query is not followed");
     perform(&mut ui, &state, [click_on_row(Pane::Queries, Row::Query(QueryId(3)))]);

@@ -5,7 +5,10 @@ use crate::{
     lessons,
     script::{CueKind, Outline},
 };
-use kadscope_engine::event::{CommandId, CommandReply};
+use kadscope_engine::{
+    event::{CommandId, CommandReply},
+    testing::query_started_by,
+};
 
 const LECTURE: &str = "\
     #!/usr/bin/env -S kadscope run --demo 60\n\
@@ -145,7 +148,7 @@ impl Harness {
         let cause = Cause::Command(id);
         self.update(report(&self.last_line, id));
         let key = Key::new("greeting");
-        self.apply(&Event::Node(NodeEvent::QueryStarted { query, kind, key, cause, known: vec![peer(1), peer(2)] }));
+        self.apply(&Event::Node(query_started_by(cause, query, kind, key, vec![peer(1), peer(2)])));
     }
 
     fn finish_query(&mut self, id: u64) {

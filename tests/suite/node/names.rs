@@ -5,13 +5,14 @@ use cid::{CidGeneric, multibase::Base, multihash::Multihash};
 use kadscope_engine::{
     command::{Command, Context, DialTarget, Interpretation, NameMatch, NodeCommand, interpret, parse},
     dht::{
-        Cause, Key, Kind, NodeEvent, Outcome, PeerId, Position, QueryId, SessionInfo, Timestamp, Via,
+        Key, Kind, NodeEvent, Outcome, PeerId, Position, QueryId, SessionInfo, Timestamp, Via,
         name::{Name, display_key},
         short_id,
     },
     event::Event,
     glossary,
     state::{Query, State},
+    testing::query_started,
 };
 use libp2p::identity::Keypair;
 use proptest::{collection::vec, prelude::*, sample::select};
@@ -336,12 +337,8 @@ fn displayed_target(key: Key, known: &[PeerId]) -> String {
     }
 
     let query = QueryId(1);
-    state.apply(&query_started(query, Kind::Closest, key), Timestamp(2));
+    state.apply(&query_started(query, Kind::Closest, key, Vec::new()).into(), Timestamp(2));
     state.queries.get(query).expect("the query should exist").format_target().into()
-}
-
-fn query_started(query: QueryId, kind: Kind, key: Key) -> Event {
-    Event::Node(NodeEvent::QueryStarted { query, kind, key, cause: Cause::Command(1), known: Vec::new() })
 }
 
 #[test]
@@ -368,7 +365,7 @@ fn get_and_put_explain_that_cids_have_no_values() {
     ] {
         let mut state = State::new(SessionInfo::new(PeerId::random()));
         let query = QueryId(1);
-        state.apply(&query_started(query, kind, Key::new(cid)), Timestamp(1));
+        state.apply(&query_started(query, kind, Key::new(cid), Vec::new()).into(), Timestamp(1));
         let finished =
             NodeEvent::QueryFinished { query, asked: 0, answered: 0, failed: 0, outcome: Outcome::default() };
         state.apply(&Event::Node(finished), Timestamp(2));

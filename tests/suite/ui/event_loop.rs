@@ -19,11 +19,12 @@ use kadscope::{
     view::Theme,
 };
 use kadscope_engine::{
-    dht::{self, Cause, Kind, PeerId, QueryId, SessionInfo, Timestamp},
+    dht::{self, Kind, PeerId, QueryId, SessionInfo, Timestamp},
     event,
     node::NodeMessage,
     session::{CommandSender, CommandTarget, Hub, ObservedState},
     state::{DemoNetwork, State},
+    testing::query_started,
 };
 use ratatui::{Frame, Terminal, backend::TestBackend};
 use tokio::{
@@ -364,13 +365,7 @@ async fn resize_redraws_screen_but_focus_change_does_not() {
 #[tokio::test(start_paused = true)]
 async fn spinner_of_running_query_is_drawn_ten_times_per_second() {
     let (end, controls) = run_explorer(Ui::default(), DemoNetwork::default(), async |controls| {
-        controls.apply_event(dht::NodeEvent::QueryStarted {
-            query: QueryId(1),
-            kind: Kind::Get,
-            key: dht::Key::new("greeting"),
-            cause: Cause::Command(1),
-            known: Vec::new(),
-        });
+        controls.apply_event(query_started(QueryId(1), Kind::Get, dht::Key::new("greeting"), Vec::new()));
         sleep(Duration::from_secs(10)).await;
 
         controls.type_line("quit").await;

@@ -11,10 +11,11 @@ use kadscope::{
     view::{Theme, draw, scene::Scene},
 };
 use kadscope_engine::{
-    dht::{Cause, Key, Kind, NodeEvent, Outcome, PeerId, QueryId, SessionInfo, Timestamp, Via},
+    dht::{Key, Kind, NodeEvent, Outcome, PeerId, QueryId, SessionInfo, Timestamp, Via},
     event::Event,
     recording::line::{DecodedLine, decode_line},
     state::{DemoNetwork, PeerStatus, State},
+    testing::query_started,
 };
 use proptest::{collection::vec, prelude::*, test_runner::RngSeed};
 use ratatui::{Terminal, backend::TestBackend, buffer::Buffer};
@@ -197,13 +198,7 @@ mod slow {
         for number in 0..3_000u64 {
             let query = QueryId(number);
             let now = Timestamp(number);
-            let started = NodeEvent::QueryStarted {
-                query,
-                kind: Kind::Get,
-                key: Key::new(number.to_string()),
-                cause: Cause::Command(number),
-                known: Vec::new(),
-            };
+            let started = query_started(query, Kind::Get, Key::new(number.to_string()), Vec::new());
             state.apply(&Event::Node(started), now);
 
             for value in 0..50u8 {

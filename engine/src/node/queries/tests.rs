@@ -6,9 +6,10 @@ use libp2p::identity::Keypair;
 
 use super::*;
 use crate::{
-    dht::{Direction, Failure},
+    dht::Failure,
     event::CommandId,
     node::{Observer, kademlia::Step},
+    testing::outbound_rpc,
 };
 
 const COMMAND_ID: CommandId = CommandId(7);
@@ -58,7 +59,7 @@ impl Fixture {
     fn report_request(&mut self, id: kad::QueryId, kind: RpcKind, phase: Phase) {
         let peer = PeerId::random();
         let key = Some(Key::new("k"));
-        let rpc = Rpc { direction: Direction::Out, kind, phase, peer, key, query: None, late: false, reply: None };
+        let rpc = Rpc { key, ..outbound_rpc(None, kind, peer, phase) };
         self.queries.on_query_rpc(&mut self.ctx, &Peers::default(), id, &rpc);
     }
 

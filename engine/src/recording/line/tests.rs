@@ -10,8 +10,9 @@ mod samples;
 
 use super::*;
 use crate::{
-    dht::{Direction, Failure, NodeEvent, Phase, QueryId, Rpc, RpcKind, Timestamp},
+    dht::{Failure, NodeEvent, Phase, QueryId, Rpc, RpcKind, Timestamp},
     event::{CommandId, CommandReply, Event, Warning, verdict::OutcomeCode},
+    testing::outbound_rpc,
 };
 use random::RandomEventGenerator;
 
@@ -156,14 +157,8 @@ proptest! {
 fn line_has_documented_format() {
     let peer = samples::peer(2);
     let event = Event::Node(NodeEvent::Rpc(Rpc {
-        direction: Direction::Out,
-        kind: RpcKind::GetValue,
-        phase: Phase::Answered { closer: vec![peer], unroutable: 0 },
-        peer,
         key: Some(Key::new("greeting")),
-        query: Some(QueryId(7)),
-        late: false,
-        reply: None,
+        ..outbound_rpc(Some(QueryId(7)), RpcKind::GetValue, peer, Phase::Answered { closer: vec![peer], unroutable: 0 })
     }));
     let mut encoder = Encoder::default();
     let line = encoder.encode(Timestamp(12_000_345), &event, &Derived::Nothing);

@@ -8,6 +8,7 @@ use crate::{
     dht::{Cause, Key, Kind, Outcome, QueryId, SessionInfo},
     event::{CommandId, CopyReport, RecordKind, verdict::OutcomeCode},
     session::{CommandSender, CommandTarget},
+    testing::query_started_by,
 };
 
 /// A writer whose clones share one buffer.
@@ -97,7 +98,7 @@ fn command_ends_with_the_result_that_follows_its_signal() {
     let state = new_state(peer);
     let mut progress = hub.subscribe_progress();
     let start = |query, cause| {
-        let started = NodeEvent::QueryStarted { query, kind: Kind::Put, key: Key::new("k"), cause, known: Vec::new() };
+        let started = query_started_by(cause, query, Kind::Put, Key::new("k"), Vec::new());
         hub.deliver(peer, &state, started.into());
     };
     let finish = |query| {
@@ -149,8 +150,7 @@ fn command_with_pending_checks_outlasts_any_number_of_other_queries() {
     let key = Key::new("film");
     let run = |number, kind, unconfirmed| {
         let query = QueryId(number);
-        let started =
-            NodeEvent::QueryStarted { query, kind, key: key.clone(), cause: Cause::Automatic, known: Vec::new() };
+        let started = query_started_by(Cause::Automatic, query, kind, key.clone(), Vec::new());
         hub.deliver(peer, &state, started.into());
         let outcome = Outcome { unconfirmed, ..Outcome::default() };
         hub.deliver(peer, &state, NodeEvent::QueryFinished { query, asked: 1, answered: 1, failed: 0, outcome }.into());

@@ -3,11 +3,14 @@
 use proptest::prelude::*;
 
 use super::*;
-use crate::{dht::Failure, testing::at_millis};
+use crate::{
+    dht::Failure,
+    testing::{at_millis, outbound_rpc},
+};
 
 fn rpc(direction: Direction, kind: RpcKind, phase: Phase, peer: PeerId) -> Rpc {
     let query = (direction == Direction::Out).then_some(QueryId(1));
-    Rpc { direction, kind, phase, peer, key: None, query, late: false, reply: None }
+    Rpc { direction, ..outbound_rpc(query, kind, peer, phase) }
 }
 
 const REQUEST_SENT: Phase = Phase::Asked { after_dial: false };

@@ -6,7 +6,7 @@ use kadscope_engine::{
     dht::{Cause, NodeEvent, Outcome, PeerId, SessionInfo, Timestamp},
     event::{Event, NodeIndex},
     state::demo::LifecycleState,
-    testing::peer,
+    testing::{peer, query_started_by},
 };
 
 fn state() -> State {
@@ -31,7 +31,7 @@ fn start_query(state: &mut State, id: u64, kind: Kind, key: &str) {
     let query = QueryId(id);
     let key = Key::new(key);
     let cause = Cause::Command(id);
-    state.apply(&Event::Node(NodeEvent::QueryStarted { query, kind, key, cause, known: Vec::new() }), Timestamp(id));
+    state.apply(&Event::Node(query_started_by(cause, query, kind, key, Vec::new())), Timestamp(id));
 }
 
 fn finish_query(state: &mut State, id: u64) {

@@ -3,6 +3,7 @@
 use kadscope_engine::{
     dht::{IdSpace, Position},
     event::NodeIndex,
+    testing::query_started,
 };
 
 use super::*;
@@ -27,13 +28,7 @@ fn after_lookup(has_decimal_ids: bool) -> World {
     let known = [4, 7, 10, 13].map(node);
     world.fill_routing_table(1.0, known.map(|peer| Entry { peer, connected: false }));
 
-    let started = NodeEvent::QueryStarted {
-        query: QueryId(1),
-        kind: Kind::Closest,
-        key: ids.key(8),
-        cause: Cause::Command(1),
-        known: known.into(),
-    };
+    let started = query_started(QueryId(1), Kind::Closest, ids.key(8), known.into());
     world.apply(80.0, started);
     for (seconds, number, referred) in [(80.0, 10, 11), (80.1, 13, 14), (80.2, 11, 10)] {
         world.send(seconds, 1, RpcKind::FindNode, node(number), ASKED);

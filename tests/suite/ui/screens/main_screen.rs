@@ -6,6 +6,7 @@ use kadscope_engine::{
     command::ScreenFormat,
     event::{CommandId, CommandReply},
     format::Message,
+    testing::query_started_by,
 };
 
 use super::{
@@ -225,7 +226,7 @@ fn routine_queries_leave_typed_ones_in_the_list() {
         let (kind, cause) =
             if number % 15 == 1 { (Kind::Get, Cause::Command(number)) } else { (Kind::Bootstrap, Cause::Automatic) };
         let key = Key::new(format!("key{number}"));
-        world.apply(1.0, NodeEvent::QueryStarted { query, kind, key, cause, known: vec![id(1)] });
+        world.apply(1.0, query_started_by(cause, query, kind, key, vec![id(1)]));
         world.send(1.0, number, RpcKind::FindNode, id(1), ASKED);
         world.send(1.0, number, RpcKind::FindNode, id(1), answered(Vec::new()));
         world.finish_query(1.0, number, 1, 0);

@@ -8,6 +8,7 @@ use kadscope_engine::{
         Announcement, IgnoredResponse, MdnsInterface, MdnsReport, NodeIndex, RemoteEntry, RemoteTable, UnusableReason,
         Warning, group_into_buckets,
     },
+    testing::query_started_by,
 };
 
 use super::*;
@@ -230,13 +231,8 @@ fn rejected_by_kubo() -> World {
 /// Returns a demo network with an automatic bootstrap, a successful put and get, a failed get, and a running lookup.
 pub(super) fn busy() -> World {
     let mut world = demo_network(30);
-    let bootstrap = NodeEvent::QueryStarted {
-        query: QueryId(1),
-        kind: Kind::Bootstrap,
-        key: Key::new(id(0).to_bytes()),
-        cause: Cause::Automatic,
-        known: Vec::new(),
-    };
+    let bootstrap =
+        query_started_by(Cause::Automatic, QueryId(1), Kind::Bootstrap, Key::new(id(0).to_bytes()), Vec::new());
     world.apply(61.0, bootstrap);
     world.finish_query(61.2, 1, 23, 1);
 

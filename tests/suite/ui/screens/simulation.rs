@@ -2,7 +2,10 @@
 
 use std::collections::VecDeque;
 
-use kadscope_engine::state::{Lookup, Query};
+use kadscope_engine::{
+    state::{Lookup, Query},
+    testing::{outbound_rpc, query_started},
+};
 
 use super::*;
 use kadscope_engine::event::{CommandId, NodeIndex};
@@ -51,7 +54,7 @@ impl Simulation {
     /// Starts the query. Its lookup begins with the peers 1 to `initial_peers`.
     pub(super) fn start_query(&mut self, kind: Kind, key: Key, initial_peers: u16) {
         let known = (1..=initial_peers).map(id).collect();
-        let started = NodeEvent::QueryStarted { query: QUERY, kind, key: key.clone(), cause: Cause::Command(1), known };
+        let started = query_started(QUERY, kind, key.clone(), known);
         self.world.report_query(1, key.clone());
         self.world
             .apply(self.seconds, Event::Command { command_id: CommandId(1), line: format!("{} {key}", kind.word()) });
@@ -79,14 +82,9 @@ impl Simulation {
     /// Reports one phase of a request.
     pub(super) fn report(&mut self, kind: RpcKind, peer: PeerId, phase: Phase) {
         let rpc = Rpc {
-            direction: Direction::Out,
-            kind,
-            phase,
-            peer,
             key: Some(self.key.clone()),
-            query: Some(QUERY),
             late: self.query().finished.is_some(),
-            reply: None,
+            ..outbound_rpc(Some(QUERY), kind, peer, phase)
         };
         self.world.apply(self.seconds, NodeEvent::Rpc(rpc));
     }

@@ -19,6 +19,7 @@ use kadscope_engine::{
     command::{Command, NodeCommand},
     dht::ChangeCause,
     event::{CommandId, NodeIndex},
+    testing::{inbound_rpc, outbound_rpc, query_started},
 };
 
 /// Deriving a peer ID from a key pair is slow without optimizations, so all worlds share one list.
@@ -110,13 +111,7 @@ impl World {
 
     /// Starts a typed query, whose lookup begins with peers 1 to 3.
     pub(super) fn start_query(&mut self, seconds: f64, number: u64, kind: Kind, key: &str) {
-        let started = NodeEvent::QueryStarted {
-            query: QueryId(number),
-            kind,
-            key: Key::new(key),
-            cause: Cause::Command(number),
-            known: (1..=3).map(id).collect(),
-        };
+        let started = query_started(QueryId(number), kind, Key::new(key), (1..=3).map(id).collect());
         self.apply(seconds, Event::Command { command_id: CommandId(number), line: format!("{} {key}", kind.word()) });
         self.apply(seconds, started);
         self.report_query(number, Key::new(key));
@@ -131,14 +126,12 @@ impl World {
     /// Reports one phase of a request that a query sends.
     pub(super) fn send(&mut self, seconds: f64, number: u64, kind: RpcKind, peer: PeerId, phase: Phase) {
         let query = Some(QueryId(number));
-        let rpc = Rpc { direction: Direction::Out, kind, phase, peer, key: None, query, late: false, reply: None };
+        let rpc = outbound_rpc(query, kind, peer, phase);
         self.apply(seconds, NodeEvent::Rpc(rpc));
     }
 
     pub(super) fn receive(&mut self, seconds: f64, kind: RpcKind, peer: PeerId, key: Key, reply: Option<Reply>) {
-        let key = Some(key);
-        let rpc = Rpc { direction: Direction::In, kind, phase: ASKED, peer, key, query: None, late: false, reply };
-        self.apply(seconds, NodeEvent::Rpc(rpc));
+        self.apply(seconds, NodeEvent::Rpc(Rpc { reply, ..inbound_rpc(kind, peer, key) }));
     }
 
     pub(super) fn finish_query(&mut self, seconds: f64, number: u64, answered: u32, failed: u32) {

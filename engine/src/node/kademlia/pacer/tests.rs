@@ -6,7 +6,7 @@ use libp2p::{
 };
 
 use super::*;
-use crate::{dht::Direction, testing::peer};
+use crate::testing::{outbound_rpc, peer};
 use Ending::{Complete, LeftBehindAt};
 
 const SENT: Phase = Phase::Asked { after_dial: false };
@@ -41,8 +41,7 @@ impl Scenario {
 
     fn rpc(&mut self, peer: PeerId, phase: Phase) {
         let kind = RpcKind::FindNode;
-        let rpc =
-            Rpc { direction: Direction::Out, kind, phase, peer, key: None, query: None, late: false, reply: None };
+        let rpc = outbound_rpc(None, kind, peer, phase);
         self.pacer.on_rpc(self.id, &rpc, self.now);
     }
 

@@ -11,11 +11,12 @@ use libp2p::identity::Keypair;
 
 use crate::{
     dht::{
-        Bucket, Cause, Direction, Entry, Failure, Key, Kind, NodeEvent, Outcome, PROTOCOL, PeerId, Phase, QueryId, Rpc,
-        RpcKind, SessionInfo, Timestamp, Via,
+        Bucket, Entry, Failure, Key, Kind, NodeEvent, Outcome, PROTOCOL, PeerId, Phase, QueryId, Rpc, RpcKind,
+        SessionInfo, Timestamp, Via,
     },
     event::{Event, GroundTruth, Quorum, StoreCheck, Verdict, Warning, verdict::OutcomeCode},
     state::{Query, State},
+    testing::{outbound_rpc, query_started},
 };
 
 const STREAM_CLOSED: Failure = Failure::Reset;
@@ -35,16 +36,7 @@ fn peer_ids(numbers: impl IntoIterator<Item = u8>) -> Vec<PeerId> {
 
 /// Creates an outbound message of the query under test.
 fn rpc(kind: RpcKind, number: u8, phase: Phase) -> Rpc {
-    Rpc {
-        direction: Direction::Out,
-        kind,
-        phase,
-        peer: peer_id(number),
-        key: None,
-        query: Some(QUERY_ID),
-        late: false,
-        reply: None,
-    }
+    outbound_rpc(Some(QUERY_ID), kind, peer_id(number), phase)
 }
 
 /// Builds a state from events, which are applied one microsecond apart.
@@ -98,13 +90,7 @@ impl Scenario {
     }
 
     fn start(self, kind: Kind, key: impl Into<Vec<u8>>, initial_peers: impl IntoIterator<Item = u8>) -> Self {
-        self.apply(Event::Node(NodeEvent::QueryStarted {
-            query: QUERY_ID,
-            kind,
-            key: Key::new(key),
-            cause: Cause::Command(1),
-            known: peer_ids(initial_peers),
-        }))
+        self.apply(Event::Node(query_started(QUERY_ID, kind, Key::new(key), peer_ids(initial_peers))))
     }
 
     fn rpcs(self, kind: RpcKind, numbers: impl IntoIterator<Item = u8>, phase: &Phase) -> Self {

@@ -2,9 +2,9 @@
 
 use super::*;
 use crate::{
-    dht::{Cause, Direction, Failure, Kind, Outcome, QueryId},
+    dht::{Cause, Failure, Kind, Outcome, QueryId},
     state::{Queries, Query, queries::query::RequestTotals},
-    testing::at_secs,
+    testing::{at_secs, outbound_rpc},
 };
 
 /// Returns random peers, closest to the key first.
@@ -64,7 +64,7 @@ impl Fixture {
 
 fn rpc(kind: RpcKind, peer: PeerId, phase: Phase) -> Rpc {
     let query = Some(QueryId(1));
-    Rpc { direction: Direction::Out, kind, phase, peer, key: Some(key()), query, late: false, reply: None }
+    Rpc { key: Some(key()), ..outbound_rpc(query, kind, peer, phase) }
 }
 
 /// Creates a message that arrives after its query has finished.

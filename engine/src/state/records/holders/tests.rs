@@ -4,10 +4,10 @@ use std::{ops::RangeInclusive, time::Duration};
 
 use super::*;
 use crate::{
-    dht::{Cause, Direction, Kind, NodeEvent, Outcome, Phase, QueryId, Rpc, RpcKind, SessionInfo},
+    dht::{Kind, NodeEvent, Outcome, Phase, QueryId, RpcKind, SessionInfo},
     event::{CopyReport, Event, PeerCopy},
     state::Query,
-    testing::{at_secs, peer},
+    testing::{at_secs, outbound_rpc, peer, query_started},
 };
 
 /// Creates a node whose copies expire after 20 seconds, and which republishes them every hour.
@@ -20,13 +20,7 @@ fn new_node() -> State {
 }
 
 fn start_query(state: &mut State, id: u64, kind: Kind, seconds: u64) {
-    let event = NodeEvent::QueryStarted {
-        query: QueryId(id),
-        kind,
-        key: Key::new("a"),
-        cause: Cause::Command(id),
-        known: vec![],
-    };
+    let event = query_started(QueryId(id), kind, Key::new("a"), vec![]);
     state.apply(&Event::Node(event), at_secs(seconds));
 }
 
@@ -41,16 +35,7 @@ fn run_put(state: &mut State, id: u64, seconds: u64, seeds: RangeInclusive<u8>) 
     start_query(state, id, Kind::Put, seconds);
     for phase in [Phase::Asked { after_dial: false }, Phase::Answered { closer: vec![], unroutable: 0 }] {
         for peer in seeds.clone().map(peer) {
-            let rpc = Rpc {
-                direction: Direction::Out,
-                kind: RpcKind::PutValue,
-                phase: phase.clone(),
-                peer,
-                key: None,
-                query: Some(QueryId(id)),
-                late: false,
-                reply: None,
-            };
+            let rpc = outbound_rpc(Some(QueryId(id)), RpcKind::PutValue, peer, phase.clone());
             state.apply(&Event::Node(NodeEvent::Rpc(rpc)), at_secs(seconds));
         }
     }
