@@ -97,15 +97,6 @@ pub(crate) fn print_captured(line: &str) {
     eprintln!("{line}");
 }
 
-/// Runs a command, and asserts that it has the expected status and that its result contains `expected`.
-pub(crate) async fn assert_command_result(network: &mut NodeHarness, line: &str, should_succeed: bool, expected: &str) {
-    if should_succeed {
-        network.assert_succeeds(line, expected).await;
-    } else {
-        network.assert_fails(line, expected).await;
-    }
-}
-
 /// Returns a peer ID that depends only on `number`.
 pub(crate) fn fixed_peer_id(number: u16) -> PeerId {
     // The IDs are cached because deriving a key is slow.
@@ -226,6 +217,24 @@ impl NodeHarness {
         harness
     }
 
+    /// Like [`Self::start_isolated`], with the default settings.
+    pub(crate) async fn start() -> Self {
+        Self::start_isolated(|_| {}).await
+    }
+
+    pub(crate) async fn start_listening(address: &str) -> Self {
+        Self::start_isolated(|config| config.listen = vec![address.parse().expect("valid multiaddr")]).await
+    }
+
+    /// Starts a node that has dialed all of `peers`.
+    pub(crate) async fn join(peers: &[&Self], configure: impl FnOnce(&mut node::Config)) -> Self {
+        let mut node = Self::start_isolated(configure).await;
+        for peer in peers {
+            node.dial(peer).await;
+        }
+        node
+    }
+
     /// Starts a node that listens on the memory transport and knows no peers.
     pub(crate) async fn start_in_memory(configure: impl FnOnce(&mut node::Config)) -> Self {
         Self::start_isolated(|config| {
@@ -319,6 +328,19 @@ impl NodeHarness {
     pub(crate) fn address(&self) -> Multiaddr {
         let address = self.state.listen_addresses.first().expect("the node should be listening").clone();
         address.with_p2p(self.state.session.peer).expect("a listen address should not contain another peer ID")
+    }
+
+    pub(crate) async fn dial(&mut self, other: &Self) {
+        self.run_ok(&format!("dial {}", other.address())).await;
+    }
+
+    /// Dials a node, and waits until each has the other in its routing table.
+    pub(crate) async fn connect(&mut self, other: &mut Self) {
+        self.dial(other).await;
+        let ids = [other.state.session.peer, self.state.session.peer];
+        for (node, peer) in [self, other].into_iter().zip(ids) {
+            node.wait_for_state(|state| state.buckets.bucket_containing(&peer).is_some()).await;
+        }
     }
 
     /// Runs a command to completion. Returns whether it succeeded, and the text of its result.

@@ -275,7 +275,7 @@ async fn paused_node_serves_requests_but_sends_none() {
 
 #[tokio::test]
 async fn invalid_pause_step_and_resume_are_explained() {
-    let mut node = NodeHarness::start_isolated(|_| {}).await;
+    let mut node = NodeHarness::start().await;
     for (line, should_succeed, expected) in [
         ("step", false, "not paused"),
         ("resume", false, "not paused"),

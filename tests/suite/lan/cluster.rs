@@ -21,9 +21,7 @@ fn set_members(lan: &Lan, host: usize, members: &[usize]) {
 }
 
 fn start_node(lan: &Lan, host: usize, args: &[&str]) -> Process {
-    let mut command = lan.kadscope_command(host);
-    command.args(NODE_ARGS).args(["--json", "--ready", "0", "-"]).args(args);
-    Process::start(&mut command)
+    lan.start(host, &[&NODE_ARGS[..], &["--json", "--ready", "0", "-"], args].concat())
 }
 
 /// Waits until a node has added `count` more peers to its routing table.

@@ -8,9 +8,7 @@ use crate::common::{child::Process, process::RunToEnd as _, wait::Deadline};
 
 /// Starts a node that listens on port 4001 and reads commands from stdin. Returns the process and its peer ID.
 fn start_node(lan: &Lan, host: usize, arguments: &[&str]) -> (Process, String) {
-    let mut command = lan.kadscope_command(host);
-    command.args(["run", "--listen", "/ip4/0.0.0.0/tcp/4001"]).args(arguments).arg("-");
-    let process = Process::start(&mut command);
+    let process = lan.start(host, &[&["run", "--listen", "/ip4/0.0.0.0/tcp/4001", "-"], arguments].concat());
     let peer = process.wait_for("peer ").replace("peer ", "");
     (process, peer)
 }

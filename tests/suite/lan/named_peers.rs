@@ -25,9 +25,7 @@ fn lan_with_neighbor() -> Option<(Lan, Laptop)> {
 }
 
 fn start_server(lan: &Lan, options: &[&str]) -> Process {
-    let mut command = lan.kadscope_command(3);
-    command.args(["run", "--no-mdns", "--listen", SERVER, "-"]).args(options);
-    let server = Process::start(&mut command);
+    let server = lan.start(3, &[&["run", "--no-mdns", "--listen", SERVER, "-"], options].concat());
     server.wait_for("listening ");
     server
 }

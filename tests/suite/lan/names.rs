@@ -59,9 +59,8 @@ fn dnsaddr_is_dialed_over_websocket() {
 
 /// Starts a node on the first host that listens on loopback port 4001.
 fn start_server(lan: &Lan, options: &[&str]) -> Process {
-    let mut command = lan.kadscope_command(1);
-    command.args(["run", "--no-mdns", "--json", "--listen", "/ip4/127.0.0.1/tcp/4001", "-"]).args(options);
-    let server = Process::start(&mut command);
+    let server =
+        lan.start(1, &[&["run", "--no-mdns", "--json", "--listen", "/ip4/127.0.0.1/tcp/4001", "-"], options].concat());
     server.wait_for("/tcp/4001");
     server
 }

@@ -110,6 +110,10 @@ impl Lan {
         Process::start(command.args(["lan::helper_process", "--exact", "--nocapture"]).env(HELPER_ENV_VAR, helper))
     }
 
+    pub(super) fn start(&self, host: usize, arguments: &[&str]) -> Process {
+        Process::start(self.kadscope_command(host).args(arguments))
+    }
+
     /// Returns a command that runs kadscope on a host.
     pub(super) fn kadscope_command(&self, host: usize) -> Command {
         self.command(host, KADSCOPE_BIN)

@@ -34,7 +34,7 @@ struct Peer {
 
 impl Peer {
     fn join(lan: &Lan, host: usize, name: &'static str, explorer: &Terminal) -> Self {
-        let process = Process::start(lan.kadscope_command(host).args(["serve", "--name", name]));
+        let process = lan.start(host, &["serve", "--name", name]);
         let short_id = explorer.wait_for_value(&format!("{name} to join"), |screen| {
             let (before, _) = screen.split_once(&format!(" ({name}) joined"))?;
             Some(before.rsplit_once("← ")?.1.to_owned())

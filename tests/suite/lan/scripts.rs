@@ -5,16 +5,9 @@ use serde_json::Value;
 use super::{create_lan, firewall::run_nft, net::Lan};
 use crate::common::{
     assertions::assert_contains,
-    child::Process,
     process::{RunToEnd as _, stdout_text},
     report_lan_skipped,
 };
-
-fn start(lan: &Lan, host: usize, arguments: &[&str]) -> Process {
-    let mut command = lan.kadscope_command(host);
-    command.args(arguments);
-    Process::start(&mut command)
-}
 
 #[test]
 fn script_waits_for_an_announced_peer_that_is_slower_than_the_first() {
@@ -32,7 +25,7 @@ fn script_waits_for_an_announced_peer_that_is_slower_than_the_first() {
 /// Returns `None` if the machine was so busy that the script used up the second that it waits.
 fn get_from_slow_holder(lan: &Lan) -> Option<Value> {
     let [mut holder, empty] =
-        [(); 2].map(|()| start(lan, 2, &["run", "--no-mdns", "--listen", "/ip4/10.99.0.2/tcp/0", "-"]));
+        [(); 2].map(|()| lan.start(2, &["run", "--no-mdns", "--listen", "/ip4/10.99.0.2/tcp/0", "-"]));
     let mut announcer = lan.start_helper(2, "announcer");
     for node in [&holder, &empty] {
         announcer.send_line(&node.wait_for("listening ").replace("listening", "_p2p._udp.local."));
@@ -43,7 +36,7 @@ fn get_from_slow_holder(lan: &Lan) -> Option<Value> {
     holder.wait_for("kept here only");
     holder.send_signal("STOP");
 
-    let script = start(lan, 1, &["run", "--json", "--ready", "2m", "-c", "get color"]);
+    let script = lan.start(1, &["run", "--json", "--ready", "2m", "-c", "get color"]);
     let next = |text: &str| -> Value { serde_json::from_str(&script.wait_for(text)).expect("each line is JSON") };
     let first_peer = next(r#""event":"identified""#);
     // Either the bootstrap or the `get` has started.
@@ -58,8 +51,8 @@ fn get_from_slow_holder(lan: &Lan) -> Option<Value> {
 #[test]
 fn piped_node_joins_before_its_first_command() {
     let Some(lan) = create_lan(2) else { return };
-    let _idle = start(&lan, 1, &[]);
-    start(&lan, 2, &["run", "--ready", "2m", "-c", "put foo bar"]).wait_for("acknowledged by 1 of 1 peer");
+    let _idle = lan.start(1, &[]);
+    lan.start(2, &["run", "--ready", "2m", "-c", "put foo bar"]).wait_for("acknowledged by 1 of 1 peer");
 }
 
 #[test]
@@ -69,11 +62,11 @@ fn announced_address_is_dialed_once() {
     if let Err(reason) = run_nft(&lan, 1, count_dials) {
         return report_lan_skipped(&format!("nftables cannot be used: {reason}"));
     }
-    let node = start(&lan, 2, &["run", "--ready", "0", "--listen", "/ip4/10.99.0.2/tcp/4001", "-"]);
+    let node = lan.start(2, &["run", "--ready", "0", "--listen", "/ip4/10.99.0.2/tcp/4001", "-"]);
     node.wait_for("listening ");
     // The script has no address that the node could dial first.
     let options = ["run", "--ready", "2m", "--listen", "/ip6/::1/tcp/0", "-c", "closest a"];
-    start(&lan, 1, &options).wait_for("ok: closest a");
+    lan.start(1, &options).wait_for("ok: closest a");
 
     let rules = lan.command(1, "nft").arg("list ruleset").run_to_end().expect("failed to run nft");
     assert_contains(&stdout_text(&rules), "counter packets 1 ");

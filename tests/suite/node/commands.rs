@@ -61,7 +61,7 @@ async fn value_in_demo_network_is_stored_and_found() {
 
 #[tokio::test]
 async fn classic_commands_on_isolated_node_report_missing_peers() {
-    let mut node = NodeHarness::start_isolated(|_| {}).await;
+    let mut node = NodeHarness::start().await;
     let no_peers = "No peers to query. Connect to one with `dial`, or start with --peer";
     let later = "will be sent as soon as a server is reachable";
     let cases = [
@@ -81,9 +81,8 @@ async fn classic_commands_on_isolated_node_report_missing_peers() {
 
 #[tokio::test]
 async fn connected_nodes_exchange_values_and_providers() {
-    let mut alice = NodeHarness::start_isolated(|_| {}).await;
-    let mut bob = NodeHarness::start_isolated(|_| {}).await;
-    bob.run_ok(&format!("dial {}", alice.address())).await;
+    let mut alice = NodeHarness::start().await;
+    let mut bob = NodeHarness::join(&[&alice], |_| {}).await;
     bob.wait_for_table_size(1).await;
     alice.wait_for_table_size(1).await;
 
@@ -98,9 +97,8 @@ async fn connected_nodes_exchange_values_and_providers() {
 
 #[tokio::test]
 async fn inspector_stays_out_of_routing_tables() {
-    let mut alice = NodeHarness::start_isolated(|_| {}).await;
-    let mut bob = NodeHarness::start_isolated(|_| {}).await;
-    bob.run_ok(&format!("dial {}", alice.address())).await;
+    let mut alice = NodeHarness::start().await;
+    let mut bob = NodeHarness::join(&[&alice], |_| {}).await;
     alice.wait_for_table_size(1).await;
 
     let config = node_config_from_args(&["kadscope", "inspect", &alice.address().to_string()]);
@@ -173,7 +171,7 @@ async fn every_key_type_connects_over_tcp_and_quic() {
                 config.listen = vec![format!("/ip4/127.0.0.1/{transport}").parse().expect("valid multiaddr")];
             })
             .await;
-            let mut node = NodeHarness::start_isolated(|_| {}).await;
+            let mut node = NodeHarness::start().await;
 
             let (ok, output) = node.run(&format!("dial {}", remote.address())).await;
             assert!(ok, "{case}: {output}");
@@ -359,7 +357,7 @@ fn listens_on(node: &NodeHarness, host: &str) -> bool {
 
 #[tokio::test]
 async fn peer_is_marked_gone_only_after_failed_dial() {
-    let mut node = NodeHarness::start_isolated(|_| {}).await;
+    let mut node = NodeHarness::start().await;
     let output = node.run_err("dial /ip4/127.0.0.1/tcp/1").await;
     assert!(output.starts_with("could not connect: "), "{output}");
     node.run_err("dial /memory/1125899906842624").await;
@@ -375,8 +373,8 @@ async fn peer_is_marked_gone_only_after_failed_dial() {
 
 #[tokio::test]
 async fn peer_that_becomes_client_leaves_routing_table() {
-    let mut alice = NodeHarness::start_isolated(|_| {}).await;
-    let mut bob = NodeHarness::start_isolated(|_| {}).await;
+    let mut alice = NodeHarness::start().await;
+    let mut bob = NodeHarness::start().await;
     bob.run(&format!("dial {}", alice.address())).await;
     bob.wait_for_table_size(1).await;
 
@@ -392,8 +390,8 @@ async fn peer_that_becomes_client_leaves_routing_table() {
 
 #[tokio::test]
 async fn inbound_requests_are_reported_with_peer_and_key() {
-    let mut alice = NodeHarness::start_isolated(|_| {}).await;
-    let mut bob = NodeHarness::start_isolated(|_| {}).await;
+    let mut alice = NodeHarness::start().await;
+    let mut bob = NodeHarness::start().await;
     bob.run(&format!("dial {}", alice.address())).await;
     bob.wait_for_table_size(1).await;
 

@@ -257,7 +257,7 @@ async fn copies_fails_without_holders_or_peers() {
     let mut network = NodeHarness::demo(30, |_| {}).await;
     network.assert_fails("copies nothing", "held by none of the 20 closest").await;
 
-    let mut isolated_node = NodeHarness::start_isolated(|_| {}).await;
+    let mut isolated_node = NodeHarness::start().await;
     isolated_node.assert_fails("copies a", "No peers to query").await;
 }
 

@@ -320,7 +320,7 @@ async fn lookups_are_scored_only_against_a_complete_crawl() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn crawl_without_known_peers_fails() {
-    let mut node = NodeHarness::start_isolated(|_| {}).await;
+    let mut node = NodeHarness::start().await;
 
     let result = node.run_err("crawl").await;
 
@@ -330,11 +330,11 @@ async fn crawl_without_known_peers_fails() {
 #[tokio::test(flavor = "multi_thread")]
 async fn crawl_reaches_peers_over_tcp_and_quic() {
     let quic_address: Multiaddr = "/ip4/127.0.0.1/udp/0/quic-v1".parse().expect("valid multiaddr");
-    let tcp_peer = NodeHarness::start_isolated(|_| {}).await;
+    let tcp_peer = NodeHarness::start().await;
     let quic_peer = NodeHarness::start_isolated(|config| config.listen = vec![quic_address.clone()]).await;
     let mut node = NodeHarness::start_isolated(|config| config.listen.push(quic_address)).await;
     for peer in [&tcp_peer, &quic_peer] {
-        node.run_ok(&format!("dial {}", peer.address())).await;
+        node.dial(peer).await;
     }
     // A peer counts as a server once it has been identified.
     node.wait_for_state(|state| state.peers.server_count() == 2).await;

@@ -250,7 +250,7 @@ async fn overdue_records_are_republished_once_a_peer_is_reached() {
     .await;
     node.wait_for_state(|state| state.records.iter().count() == 8).await;
 
-    node.run_ok(&format!("dial {}", peer.address())).await;
+    node.dial(&peer).await;
     peer.wait_for_state(|state| state.records.iter().count() == 8).await;
     node.run_ok("quorum 1").await;
     node.wait_for_state(|state| state.queries.running_count() == 0).await;
@@ -289,8 +289,7 @@ async fn journal_contains_only_the_nodes_own_records() {
     };
 
     let mut node = NodeHarness::start_isolated(|config| config.data = Some(data.clone())).await;
-    let mut peer = NodeHarness::start_isolated(|_| {}).await;
-    peer.run_ok(&format!("dial {}", node.address())).await;
+    let mut peer = NodeHarness::join(&[&node], |_| {}).await;
     peer.wait_for_table_size(1).await;
     node.wait_for_table_size(1).await;
 
@@ -382,7 +381,7 @@ async fn restore_backup(peer_has_versions: bool) {
 #[tokio::test]
 async fn put_that_was_queued_by_an_older_release_is_dated_by_its_file() {
     for (age, winner) in [(Duration::ZERO, "queued"), (ONE_HOUR, "online")] {
-        let mut peer = NodeHarness::start_isolated(|_| {}).await;
+        let mut peer = NodeHarness::start().await;
         peer.run_err("put room online").await;
 
         let dir = tempfile::tempdir().expect("failed to create a temp dir");
@@ -402,7 +401,7 @@ async fn put_that_was_queued_by_an_older_release_is_dated_by_its_file() {
 async fn older_value_at_a_peer_does_not_prevent_republishing() {
     let dir = tempfile::tempdir().expect("failed to create a temp dir");
     let identity = new_identity();
-    let mut peer = NodeHarness::start_isolated(|_| {}).await;
+    let mut peer = NodeHarness::start().await;
 
     let data = open_shared_data(dir.path());
     let mut node = start_publisher(&identity, data.clone(), &peer, |config| config.record_ttl = ONE_HOUR).await;

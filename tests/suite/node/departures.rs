@@ -13,8 +13,7 @@ use crate::common::{NodeHarness, assertions::assert_contains, identity::new_iden
 
 /// Starts a node that joins through `observer`, and waits until that has identified it as a server.
 async fn join(observer: &mut NodeHarness, configure: impl FnOnce(&mut Config)) -> NodeHarness {
-    let mut node = NodeHarness::start_isolated(configure).await;
-    node.run_ok(&format!("dial {}", observer.address())).await;
+    let node = NodeHarness::join(&[observer], configure).await;
     observer.wait_for_state(|state| state.peers.server_count() == 1 && state.buckets.entry_count() == 1).await;
     node
 }
@@ -30,7 +29,7 @@ async fn node_that_quits_has_left_until_it_returns() {
     let identity = new_identity();
     let peer = identity.public().to_peer_id();
     let has_left = |state: &State| state.peers.get(&peer).is_some_and(Peer::has_left);
-    let mut observer = NodeHarness::start_isolated(|_| {}).await;
+    let mut observer = NodeHarness::start().await;
     join(&mut observer, |config| config.identity = identity.clone()).await.stop().await;
 
     observer.wait_for_state(|state| has_left(state) && state.buckets.entry_count() == 0).await;
@@ -49,7 +48,7 @@ async fn node_that_quits_has_left_until_it_returns() {
 /// Two nodes that discover each other through mDNS usually have two connections.
 #[tokio::test]
 async fn goodbye_counts_if_it_arrives_on_two_connections() {
-    let mut observer = NodeHarness::start_isolated(|_| {}).await;
+    let mut observer = NodeHarness::start().await;
     let node = join(&mut observer, |_| {}).await;
     let peer = node.state.session.peer;
     node.stop().await;
@@ -67,7 +66,7 @@ async fn goodbye_counts_if_it_arrives_on_two_connections() {
 
 #[tokio::test]
 async fn server_that_becomes_a_client_stays_out_of_the_table() {
-    let mut observer = NodeHarness::start_isolated(|_| {}).await;
+    let mut observer = NodeHarness::start().await;
     let mut node = join(&mut observer, |_| {}).await;
     node.run_ok("mode client").await;
     observer.wait_for_state(|state| state.peers.client_count() == 1).await;
@@ -87,7 +86,7 @@ async fn node_with_a_fixed_port_is_redialed_after_its_restart() {
         config.identity = identity.clone();
         config.listen = vec![address.clone()];
     };
-    let mut observer = NodeHarness::start_isolated(|_| {}).await;
+    let mut observer = NodeHarness::start().await;
     join(&mut observer, configure).await.stop().await;
     observer.wait_for_state(|state| state.peers.connected_count() == 0).await;
 
@@ -106,19 +105,19 @@ async fn dial_to_a_closed_quic_port_is_refused() {
     let port = socket.local_addr().expect("a bound socket").port();
     let peer = new_identity().public().to_peer_id();
 
-    let mut node = NodeHarness::start_isolated(|_| {}).await;
+    let mut node = NodeHarness::start().await;
     node.assert_fails(&format!("dial /ip4/127.0.0.1/udp/{port}/quic-v1/p2p/{peer}"), "refused").await;
 }
 
 #[tokio::test]
 async fn link_local_address_is_not_dialed() {
-    let mut node = NodeHarness::start_isolated(|_| {}).await;
+    let mut node = NodeHarness::start().await;
     node.assert_fails("dial /ip6/fe80::1/udp/4001/quic-v1", "link-local").await;
 }
 
 #[tokio::test]
 async fn provider_that_has_left_is_marked() {
-    let mut observer = NodeHarness::start_isolated(|_| {}).await;
+    let mut observer = NodeHarness::start().await;
     let mut provider = join(&mut observer, |_| {}).await;
     let peer = provider.state.session.peer;
     provider.wait_for_state(|state| state.buckets.entry_count() == 1).await;
@@ -131,7 +130,7 @@ async fn provider_that_has_left_is_marked() {
 
 #[tokio::test]
 async fn name_reaches_peers_but_not_the_census() {
-    let mut observer = NodeHarness::start_isolated(|_| {}).await;
+    let mut observer = NodeHarness::start().await;
     let mut named = join(&mut observer, |config| config.name = Some("alice".to_owned())).await;
     named.wait_for_state(|state| state.peers.server_count() == 1).await;
     assert_eq!(named.state.name.as_deref(), Some("alice"));
@@ -148,8 +147,8 @@ async fn name_reaches_peers_but_not_the_census() {
 
 #[tokio::test]
 async fn table_is_current_at_the_result_of_dial_and_forget() {
-    let other = NodeHarness::start_isolated(|_| {}).await;
-    let mut node = NodeHarness::start_isolated(|_| {}).await;
+    let other = NodeHarness::start().await;
+    let mut node = NodeHarness::start().await;
     for (command, entries) in [("dial", 1), ("forget", 0), ("dial", 1)] {
         node.run_ok(&format!("{command} {}", other.address())).await;
         assert_eq!(node.state.buckets.entry_count(), entries, "after {command}");
@@ -158,7 +157,7 @@ async fn table_is_current_at_the_result_of_dial_and_forget() {
 
 #[tokio::test]
 async fn put_does_not_advise_adding_a_crashed_server() {
-    let mut observer = NodeHarness::start_isolated(|_| {}).await;
+    let mut observer = NodeHarness::start().await;
     let crashed = join(&mut observer, |_| {}).await;
     let peer = crashed.state.session.peer;
     crashed.crash();

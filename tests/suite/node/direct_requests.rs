@@ -275,7 +275,7 @@ async fn last_table_remains_available_after_peer_stops() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn table_of_unreachable_peer_fails_with_reason() {
-    let mut node = NodeHarness::start_isolated(|_| {}).await;
+    let mut node = NodeHarness::start().await;
     let unknown_peer = PeerId::random();
     let local_peer = node.state.session.peer;
 
@@ -288,7 +288,7 @@ async fn table_of_unreachable_peer_fails_with_reason() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn peer_without_known_address_is_looked_up_unless_queries_are_paused() {
-    let target = NodeHarness::start_isolated(|_| {}).await;
+    let target = NodeHarness::start().await;
     let peer = target.state.session.peer;
     let referrer = start_node_with_table(vec![(peer, target.address())]).await;
     let mut node = start_node_with_table(vec![(referrer.state.session.peer, referrer.address())]).await;
@@ -393,7 +393,7 @@ async fn missing_or_partial_response_times_out() {
 async fn ping_gets_all_echoes_over_quic() {
     let quic = "/ip4/127.0.0.1/udp/0/quic-v1".parse().expect("valid multiaddr");
     let peer = NodeHarness::start_isolated(|config| config.listen = vec![quic]).await;
-    let mut node = NodeHarness::start_isolated(|_| {}).await;
+    let mut node = NodeHarness::start().await;
     for _ in 0..3 {
         node.events.clear();
         let result = node.run_ok(&format!("ping {}", peer.address())).await;
@@ -403,9 +403,8 @@ async fn ping_gets_all_echoes_over_quic() {
 
 #[tokio::test]
 async fn wrong_address_fails_although_the_peer_is_connected() {
-    let peer = NodeHarness::start_isolated(|_| {}).await;
-    let mut node = NodeHarness::start_isolated(|_| {}).await;
-    node.run_ok(&format!("dial {}", peer.address())).await;
+    let peer = NodeHarness::start().await;
+    let mut node = NodeHarness::join(&[&peer], |_| {}).await;
 
     let (_socket, port) = bind_refusing_port();
     let wrong = format!("/ip4/127.0.0.1/tcp/{port}/p2p/{}", peer.state.session.peer);

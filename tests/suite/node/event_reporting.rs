@@ -270,8 +270,7 @@ fn routing_change(event: &Event) -> Option<&RoutingChange> {
 /// Starts a node that is connected to `holder`, and waits until `holder` has identified it.
 async fn start_sender(holder: &mut NodeHarness) -> NodeHarness {
     // A handover would offer a refused value a second time.
-    let mut sender = NodeHarness::start_isolated(|config| config.policy.hands_over = false).await;
-    sender.run_ok(&format!("dial {}", holder.address())).await;
+    let mut sender = NodeHarness::join(&[holder], |config| config.policy.hands_over = false).await;
     sender.wait_for_table_size(1).await;
 
     let sender_id = sender.state.session.peer;
@@ -376,7 +375,7 @@ async fn refused_records_are_reported_with_sender() {
 
 #[tokio::test]
 async fn records_removed_by_command_are_reported() {
-    let mut node = NodeHarness::start_isolated(|_| {}).await;
+    let mut node = NodeHarness::start().await;
     node.run("put a value").await;
     node.run("provide b").await;
 
@@ -550,8 +549,7 @@ mod slow {
             config.policy.hands_over = false;
         };
         let mut server = NodeHarness::start_isolated(configure).await;
-        let mut client = NodeHarness::start_isolated(configure).await;
-        client.run_ok(&format!("dial {}", server.address())).await;
+        let mut client = NodeHarness::join(&[&server], configure).await;
         client.wait_for_table_size(1).await;
 
         for round in 0..KEY_COUNT {

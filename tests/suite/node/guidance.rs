@@ -12,7 +12,7 @@ use tokio::{
 };
 
 use crate::common::{
-    NodeHarness, assert_command_result, bind_refusing_port,
+    NodeHarness, bind_refusing_port,
     scripted::{ScriptedPeer, ScriptedResponse, encode_message},
 };
 
@@ -38,7 +38,7 @@ async fn wait_for_command_result(node: &mut NodeHarness) -> String {
 
 #[tokio::test]
 async fn dial_reports_the_success_of_a_dial_in_progress() {
-    let server = NodeHarness::start_isolated(|_| {}).await;
+    let server = NodeHarness::start().await;
     let (mut node, mut inbound) = dial_during_automatic_dial(server.state.session.peer).await;
 
     // Let the handshake proceed by forwarding the stalled connection to the real server.
@@ -67,7 +67,7 @@ async fn providers_suggests_the_hash_form_among_go_and_javascript_peers() {
         let peer =
             ScriptedPeer::start_with_agent(agent, |kind, _| ScriptedResponse::Bytes(encode_message(kind, &[]))).await;
         let mut node = NodeHarness::start_in_memory(|_| {}).await;
-        assert_command_result(&mut node, &format!("dial {}", peer.address), true, "connected to").await;
+        node.assert_succeeds(&format!("dial {}", peer.address), "connected to").await;
         node.wait_for_table_size(1).await;
         node.wait_for_state(|state| state.peers.server_count() == 1).await;
 
@@ -82,7 +82,7 @@ async fn providers_suggests_the_hash_form_among_go_and_javascript_peers() {
 
 #[tokio::test]
 async fn get_explains_an_empty_value() {
-    let mut node = NodeHarness::start_isolated(|_| {}).await;
+    let mut node = NodeHarness::start().await;
     node.run(r#"put price """#).await;
     assert_eq!(node.run("get price").await, (true, "get price: 0x (empty value, found here)".to_owned()));
 }
@@ -112,8 +112,8 @@ async fn result_explains_how_to_join_if_no_bootstrap_peer_responds() {
     let (mut node, _sockets) = start_with_dead_bootstrap_peers(String::new).await;
     node.assert_fails("get greeting", advice).await;
 
-    let server = NodeHarness::start_isolated(|_| {}).await;
-    node.run_ok(&format!("dial {}", server.address())).await;
+    let server = NodeHarness::start().await;
+    node.dial(&server).await;
     node.wait_for_table_size(1).await;
     node.assert_succeeds("closest greeting", "1 found").await;
 }

@@ -61,7 +61,7 @@ async fn nodes_with_the_same_swarm_key_work_together() {
 
         // The direct query comes first, so that it cannot borrow the node's connection.
         node.assert_succeeds(&format!("ping {}", server.address()), "round trips").await;
-        node.run_ok(&format!("dial {}", server.address())).await;
+        node.dial(&server).await;
         node.wait_for_table_size(1).await;
         node.assert_succeeds("put a b", "1 of 1").await;
         node.assert_succeeds("crawl", "1 reached").await;

@@ -68,8 +68,8 @@ impl LimitingProxy {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn existing_connection_is_used_if_second_one_is_refused() {
-    let mut node = NodeHarness::start_isolated(|_| {}).await;
-    let server = NodeHarness::start_isolated(|_| {}).await;
+    let mut node = NodeHarness::start().await;
+    let server = NodeHarness::start().await;
     let proxy = LimitingProxy::start(&server, 1).await;
     let address = format!("{}/p2p/{}", proxy.address, server.state.session.peer);
     node.assert_succeeds(&format!("dial {address}"), "connected").await;
@@ -79,13 +79,13 @@ async fn existing_connection_is_used_if_second_one_is_refused() {
     node.assert_succeeds(&format!("ping {address}"), "(Kubo allows 8). On the existing connection, round trips").await;
     node.assert_succeeds(&format!("ask {address} a"), "value b").await;
 
-    let mut second_node = NodeHarness::start_isolated(|_| {}).await;
+    let mut second_node = NodeHarness::start().await;
     second_node.assert_fails(&format!("dial {address}"), "may limit connections per IP address").await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn address_is_not_redialed_for_each_stale_peer_id() {
-    let server = NodeHarness::start_isolated(|_| {}).await;
+    let server = NodeHarness::start().await;
     let LimitingProxy { address, connection_count } = LimitingProxy::start(&server, usize::MAX).await;
     let stale_entries = (0..6).map(|_| (PeerId::random(), address.parse().expect("valid multiaddr"))).collect();
     let mut node = start_node_with_table(stale_entries).await;
@@ -100,7 +100,7 @@ async fn address_is_not_redialed_for_each_stale_peer_id() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn stopped_peer_that_advertised_our_address_fails_with_connection_refused() {
-    let mut node = NodeHarness::start_isolated(|_| {}).await;
+    let mut node = NodeHarness::start().await;
     let peer = PeerId::random();
     let (_socket, port) = bind_refusing_port();
     for address in [strip_peer_id(node.address()).to_string(), format!("/ip4/127.0.0.1/tcp/{port}")] {
@@ -112,7 +112,7 @@ async fn stopped_peer_that_advertised_our_address_fails_with_connection_refused(
 
 #[tokio::test(flavor = "multi_thread")]
 async fn moved_peer_is_reported_at_its_current_address() {
-    let mut node = NodeHarness::start_isolated(|_| {}).await;
+    let mut node = NodeHarness::start().await;
     let identity = new_identity();
 
     // The same peer starts twice, each time on a new port.
@@ -131,7 +131,7 @@ async fn moved_peer_is_reported_at_its_current_address() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn peer_with_full_store_closes_the_stream() {
-    let mut node = NodeHarness::start_isolated(|_| {}).await;
+    let mut node = NodeHarness::start().await;
     let server = NodeHarness::start_isolated(|config| config.max_records = 1).await;
     node.assert_succeeds(&format!("dial {}", server.address()), "connected").await;
     node.wait_for_table_size(1).await;
@@ -166,7 +166,7 @@ async fn expiry_is_not_shown_for_implementation_that_ignores_ttl() {
 /// Starts a node that knows one peer at a loopback port. The node's state records an earlier inbound connection from
 /// that peer with a different IP address, as if the peer were behind a NAT.
 async fn start_node_with_peer_behind_nat(peer_port: u16) -> NodeHarness {
-    let mut node = NodeHarness::start_isolated(|_| {}).await;
+    let mut node = NodeHarness::start().await;
     let peer = PeerId::random();
 
     let router_address = "/ip4/192.168.1.7/tcp/50000".parse().expect("valid multiaddr");

@@ -35,7 +35,7 @@ fn put_command(record: &[u8]) -> String {
 /// Starts one holder for each record, and a node without records that is connected to all of them. Returns the node and
 /// the holders.
 async fn start_node_and_holders(records: &[&[u8]]) -> (NodeHarness, Vec<NodeHarness>) {
-    let mut node = NodeHarness::start_isolated(|_| {}).await;
+    let mut node = NodeHarness::start().await;
     // In a real session, the recorder sets the start time.
     node.state.session.started = Some(SystemTime::now());
 
@@ -50,7 +50,7 @@ async fn start_node_and_holders(records: &[&[u8]]) -> (NodeHarness, Vec<NodeHarn
         let (_, result) = holder.run(&put_command(record)).await;
         assert_contains(&result, "kept here only");
 
-        node.run_ok(&format!("dial {}", holder.address())).await;
+        node.dial(&holder).await;
         holders.push(holder);
     }
 
@@ -161,7 +161,7 @@ async fn copy_of_older_record_is_not_replicated() {
     let newer_holder = &mut holders[0];
     let mut older_holder =
         NodeHarness::start_isolated(|config| config.republish_interval = Duration::from_secs(1)).await;
-    let mut publisher = NodeHarness::start_isolated(|_| {}).await;
+    let mut publisher = NodeHarness::start().await;
     publisher.assert_succeeds(&format!("dial {}", older_holder.address()), "connected").await;
     publisher.wait_for_table_size(1).await;
     publisher.assert_succeeds(&put_command(SEQUENCE_7), "1 of 1").await;

@@ -9,15 +9,11 @@ use kadscope_engine::{
     state::PeerStatus,
 };
 
-use crate::common::{NodeHarness, assert_command_result};
+use crate::common::NodeHarness;
 
 const SHORT_IDLE_TIMEOUT: Duration = Duration::from_secs(2);
 /// This timeout is just long enough that a node attributes the close to idleness rather than to a rejection.
 const REMOTE_IDLE_TIMEOUT: Duration = Duration::from_secs(6);
-
-async fn dial(node: &mut NodeHarness, other: &NodeHarness) {
-    assert_command_result(node, &format!("dial {}", other.address()), true, "connected to").await;
-}
 
 fn is_connected(node: &NodeHarness, other: &NodeHarness) -> bool {
     node.state.peers.get(&other.state.session.peer).is_some_and(|peer| peer.status == PeerStatus::Connected)
@@ -46,12 +42,12 @@ async fn named_peers_outlast_the_idle_timeout_and_other_peers_do_not() {
         config.network_peers = vec![bootstrap.address()];
     })
     .await;
-    dial(&mut node, &dialed).await;
+    node.dial(&dialed).await;
     wait_for_idle_close(&mut node, bootstrap.state.session.peer).await;
 
     // This peer connects last, so the idle timeout has passed for all others when its connection closes.
     let mut unnamed = start_quiet_peer().await;
-    dial(&mut unnamed, &node).await;
+    unnamed.dial(&node).await;
     wait_for_idle_close(&mut node, unnamed.state.session.peer).await;
     assert!(is_connected(&node, &configured), "the peer named with --peer was disconnected");
     assert!(is_connected(&node, &dialed), "the peer named with dial was disconnected");
@@ -66,8 +62,8 @@ async fn peers_beyond_the_limit_are_closed_when_idle() {
     .await;
     let first = start_quiet_peer().await;
     let second = start_quiet_peer().await;
-    dial(&mut node, &first).await;
-    dial(&mut node, &second).await;
+    node.dial(&first).await;
+    node.dial(&second).await;
     wait_for_idle_close(&mut node, second.state.session.peer).await;
     assert!(is_connected(&node, &first), "the peer within the limit was disconnected");
 }
@@ -75,11 +71,11 @@ async fn peers_beyond_the_limit_are_closed_when_idle() {
 #[tokio::test]
 async fn forgotten_peer_is_closed_when_idle() {
     let mut node = NodeHarness::start_isolated(|config| config.policy.idle_timeout = SHORT_IDLE_TIMEOUT).await;
-    let server = NodeHarness::start_isolated(|_| {}).await;
+    let server = NodeHarness::start().await;
     let peer = server.state.session.peer;
-    dial(&mut node, &server).await;
+    node.dial(&server).await;
     node.wait_for_state(|state| state.has_bootstrapped).await;
-    assert_command_result(&mut node, &format!("forget {peer}"), true, "removed").await;
+    node.assert_succeeds(&format!("forget {peer}"), "removed").await;
     wait_for_idle_close(&mut node, peer).await;
 }
 
@@ -89,8 +85,7 @@ async fn assert_redials_without_backoff(mode: ModeChoice) {
         config.mode = mode;
     })
     .await;
-    let mut node = NodeHarness::start_isolated(|_| {}).await;
-    dial(&mut node, &remote).await;
+    let mut node = NodeHarness::join(&[&remote], |_| {}).await;
     // With the backoff that applies to other peers, the third pause would last 16 seconds.
     for _ in 0..3 {
         node.wait_for_event(|event| matches!(event, Event::Node(NodeEvent::Disconnected { .. }))).await;

@@ -35,7 +35,7 @@ struct Target {
 
 impl Target {
     async fn start() -> Self {
-        let node = NodeHarness::start_isolated(|_| {}).await;
+        let node = NodeHarness::start().await;
         Self { id: node.state.session.peer, address: node.state.listen_addresses[0].clone(), _node: node }
     }
 

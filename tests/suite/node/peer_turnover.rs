@@ -20,14 +20,14 @@ async fn lookups_find_all_peers_after_three_deployments() {
 }
 
 async fn assert_lookups_follow_deployments(deployment_count: usize) {
-    let mut node = NodeHarness::start_isolated(|_| {}).await;
+    let mut node = NodeHarness::start().await;
     for deployment in 1..=deployment_count {
         let mut cluster = Vec::new();
         for _ in 0..CLUSTER_SIZE {
-            let mut member = NodeHarness::start_isolated(|_| {}).await;
+            let mut member = NodeHarness::start().await;
             // A paused member responds, but does not bootstrap. On a busy machine, that would make dials time out.
             member.run_ok("pause").await;
-            member.run_ok(&format!("dial {}", node.address())).await;
+            member.dial(&node).await;
             cluster.push(member);
         }
 
@@ -65,7 +65,7 @@ async fn start_with_value(identity: &Keypair, port: u16, neighbor: &mut NodeHarn
     let (_, output) = node.run("put film found").await;
     assert!(output.contains("kept here only"), "{output}");
 
-    node.run_ok(&format!("dial {}", neighbor.address())).await;
+    node.dial(neighbor).await;
     let peer_id = node.state.session.peer;
     let listen_address = strip_peer_id(node.address());
     // An earlier node with this identity may have been identified more than once, so the address must match too.
@@ -81,7 +81,7 @@ async fn start_with_value(identity: &Keypair, port: u16, neighbor: &mut NodeHarn
 async fn commands_reach_peer_after_its_address_changes() {
     for command in ["crawl", "get film", "ping"] {
         let identity = new_identity();
-        let mut neighbor = NodeHarness::start_isolated(|_| {}).await;
+        let mut neighbor = NodeHarness::start().await;
         let (_old_reservation, old_port) = reserve_port();
         let node = start_with_value(&identity, old_port, &mut neighbor).await;
         // The old port is in use now, so the system cannot choose it again.
@@ -120,8 +120,8 @@ async fn dial_succeeds_when_another_program_shares_listen_port() {
     if !is_linux("several loopback addresses") {
         return;
     }
-    let peer = NodeHarness::start_isolated(|_| {}).await;
-    let mut node = NodeHarness::start_isolated(|_| {}).await;
+    let peer = NodeHarness::start().await;
+    let mut node = NodeHarness::start().await;
 
     // The address has the form /ip4/127.0.0.1/tcp/PORT/p2p/ID.
     let address = node.address().to_string();
@@ -130,7 +130,7 @@ async fn dial_succeeds_when_another_program_shares_listen_port() {
     let _other_program =
         std::net::TcpListener::bind(("127.0.0.2", port)).expect("the port should be free on 127.0.0.2");
 
-    node.run_ok(&format!("dial {}", peer.address())).await;
+    node.dial(&peer).await;
 }
 
 mod slow {

@@ -262,7 +262,7 @@ async fn claim_without_dial_back_proves_nothing() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn nothing_is_checked_among_kadscope_nodes() {
-    let mut other = NodeHarness::start_isolated(|_| {}).await;
+    let mut other = NodeHarness::start().await;
     let (_socket, refusing_port) = bind_refusing_port();
     let mut node = start_node(0, &[loopback(refusing_port)], ModeChoice::Server, other.address()).await;
 

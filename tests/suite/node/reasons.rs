@@ -92,7 +92,7 @@ pub(crate) fn drain(mut stream: TcpStream) {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn failed_dial_reports_true_reason() {
-    let mut node = NodeHarness::start_isolated(|_| {}).await;
+    let mut node = NodeHarness::start().await;
     let no_transport = |way| Failure::NoTransport(vec![way]);
 
     let (_socket, refused) = bind_refusing_port();
@@ -362,8 +362,8 @@ async fn provide_fails_if_all_peers_ignore_it() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn dial_reports_actual_peer_id_on_mismatch() {
-    let remote = NodeHarness::start_isolated(|_| {}).await;
-    let mut node = NodeHarness::start_isolated(|_| {}).await;
+    let remote = NodeHarness::start().await;
+    let mut node = NodeHarness::start().await;
     let actual_id = remote.state.session.peer;
     let address = remote.address().to_string().replace(&actual_id.to_string(), OFFLINE_PEER);
 
@@ -401,7 +401,7 @@ async fn full_store_reports_limit_and_remedy() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn overlong_key_is_refused_with_reason() {
-    let mut node = NodeHarness::start_isolated(|_| {}).await;
+    let mut node = NodeHarness::start().await;
     let expected = |size: &str| {
         format!(
             "nothing sent: the key is too long. It is {size}, and peers accept messages of at most 16384 \
@@ -473,14 +473,14 @@ async fn put_result_depends_on_checked_copies() {
 /// js-libp2p accepts at most five connections per second from one host, and closes further ones immediately.
 #[tokio::test(flavor = "multi_thread")]
 async fn direct_request_retries_after_immediate_disconnect() {
-    let remote = NodeHarness::start_isolated(|_| {}).await;
+    let remote = NodeHarness::start().await;
     let remote_port = remote.address().iter().find_map(|protocol| match protocol {
         Protocol::Tcp(port) => Some(port),
         _ => None,
     });
     let proxy_port = spawn_flaky_proxy(remote_port.expect("the node should listen on TCP"));
 
-    let mut node = NodeHarness::start_isolated(|_| {}).await;
+    let mut node = NodeHarness::start().await;
     let address = format!("/ip4/127.0.0.1/tcp/{proxy_port}/p2p/{}", remote.state.session.peer);
     let output = node.run_ok(&format!("ping {address}")).await;
     assert!(output.contains("round trips"), "{output}");

@@ -56,14 +56,14 @@ async fn redials_stranger(table_size: usize) -> bool {
     let mut node = start_with_table(table_size - 1).await;
     let mut stranger = start_impatient_server().await;
     let stranger_id = stranger.state.session.peer;
-    stranger.run_ok(&format!("dial {}", node.address())).await;
+    stranger.dial(&node).await;
     wait_for_close(&mut node, stranger_id).await;
     assert_eq!(node.state.buckets.entry_count(), table_size);
 
     // A named peer is always redialed. It closes seconds after the stranger, so it is dialed later.
     let named = start_impatient_server().await;
     let named_id = named.state.session.peer;
-    node.run_ok(&format!("dial {}", named.address())).await;
+    node.dial(&named).await;
     wait_for_close(&mut node, named_id).await;
     node.wait_for_event(|event| is_dial_to(event, named_id)).await;
 
@@ -92,7 +92,7 @@ async fn peer_that_is_evicted_from_a_small_table_is_redialed() {
 
     // Without a peer that responds, the node would think that it is offline.
     let witness = NodeHarness::start_isolated(|config| "/other/kad/1.0.0".clone_into(&mut config.protocol)).await;
-    node.run_ok(&format!("dial {}", witness.address())).await;
+    node.dial(&witness).await;
     node.run_err("closest a").await;
     node.wait_for_state(|state| state.buckets.entry_count() == 0).await;
 

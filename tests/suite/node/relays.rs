@@ -243,8 +243,8 @@ async fn twenty_providers_share_one_connection_to_their_relay() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn this_node_does_not_count_as_a_reachable_provider() {
-    let mut node = NodeHarness::start_isolated(|_| {}).await;
-    let mut server = NodeHarness::start_isolated(|_| {}).await;
+    let mut node = NodeHarness::start().await;
+    let mut server = NodeHarness::start().await;
     node.run_ok(&format!("dial {}", server.address())).await;
     node.wait_for_table_size(1).await;
     node.run_ok("provide film").await;
@@ -343,9 +343,9 @@ async fn relay_with_a_dns_name_in_the_routing_table_is_not_dialed() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn connected_client_is_returned_for_its_exact_id() {
-    let mut server = NodeHarness::start_isolated(|_| {}).await;
+    let mut server = NodeHarness::start().await;
     let mut client = NodeHarness::start_isolated(|config| config.mode = ModeChoice::Client).await;
-    let mut other_server = NodeHarness::start_isolated(|_| {}).await;
+    let mut other_server = NodeHarness::start().await;
     client.run_ok(&format!("dial {}", server.address())).await;
     other_server.run_ok(&format!("dial {}", server.address())).await;
     let requester = ScriptedClient::connect(server.address()).await;
@@ -388,7 +388,7 @@ async fn connected_client_is_returned_for_its_exact_id() {
 #[tokio::test(flavor = "multi_thread")]
 async fn line_break_in_an_address_does_not_start_a_line_of_output() {
     let forged = Multiaddr::from(Protocol::Dns4("a\nforged".into())).with(Protocol::Tcp(1)).with(Protocol::P2pCircuit);
-    let server = NodeHarness::start_isolated(|_| {}).await;
+    let server = NodeHarness::start().await;
     let provider = ScriptedClient::connect(server.address()).await;
     let record = encode_field(PROVIDER_PEERS_FIELD, encode_peer(&provider.peer_id.to_bytes(), &[forged.to_vec()]));
     provider.request(encode_message(ADD_PROVIDER, &[encode_field(KEY_FIELD, b"film".to_vec()), record])).await;

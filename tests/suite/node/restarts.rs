@@ -298,7 +298,7 @@ fn run_with_data(dir: &Path, args: &[&str]) -> String {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn announcement_of_a_client_that_exits_at_once_reaches_every_server() {
-    let mut servers = vec![NodeHarness::start_isolated(|_| {}).await];
+    let mut servers = vec![NodeHarness::start().await];
     for _ in 0..3 {
         servers.push(start_peer_of(&servers[0]).await);
     }
@@ -313,7 +313,7 @@ async fn announcement_of_a_client_that_exits_at_once_reaches_every_server() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn unwritable_cache_is_reported_and_spares_own_records() {
-    let server = NodeHarness::start_isolated(|_| {}).await;
+    let server = NodeHarness::start().await;
     let address = server.address().to_string();
     let dir = temp_dir();
     run_with_data(dir.path(), &["--peer", &address, "-c", "peers"]);
@@ -329,7 +329,7 @@ async fn unwritable_cache_is_reported_and_spares_own_records() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn node_rejoins_through_remembered_peers_while_its_bootstrap_peer_is_down() {
-    let bootstrap = NodeHarness::start_isolated(|_| {}).await;
+    let bootstrap = NodeHarness::start().await;
     let address = bootstrap.address().to_string();
     let mut other = start_peer_of(&bootstrap).await;
     other.run_ok("put greeting hello").await;
@@ -371,7 +371,7 @@ async fn remembered_peer_is_dialed_once_but_not_forgotten_while_the_node_is_alon
 #[tokio::test(flavor = "multi_thread")]
 async fn publisher_sends_again_what_is_missing_and_overwrites_nothing() {
     let mut machine = Machine::new();
-    let old_peer = NodeHarness::start_isolated(|_| {}).await;
+    let old_peer = NodeHarness::start().await;
     let mut node = machine.start(|config| config.peers = vec![old_peer.address()]).await;
     node.wait_for_table_size(1).await;
     for line in ["put contested 1", "put intact 1", "put missing 1", "provide film"] {
@@ -445,7 +445,7 @@ mod slow {
     #[tokio::test(flavor = "multi_thread")]
     #[ignore = "waits for the periodic save: cargo test -- --ignored slow::"]
     async fn killed_node_keeps_what_it_saved_while_running() {
-        let mut client = NodeHarness::start_isolated(|_| {}).await;
+        let mut client = NodeHarness::start().await;
         let dir = temp_dir();
         let mut command = kadscope();
         command.arg("serve").args(LOOPBACK_ARGS).arg("--data").arg(dir.path());

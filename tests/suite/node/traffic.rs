@@ -1,7 +1,6 @@
 //! The bytes that real nodes count.
 
 use kadscope_engine::{
-    dht::Multiaddr,
     event::{Event, TRAFFIC_INTERVAL, Traffic},
     state::State,
 };
@@ -10,11 +9,6 @@ use crate::common::{NodeHarness, wait::Deadline};
 
 fn totals(state: &State) -> Traffic {
     state.traffic.map(|report| report.totals).unwrap_or_default()
-}
-
-async fn start(listen: &str) -> NodeHarness {
-    let address: Multiaddr = listen.parse().expect("the address should be valid");
-    NodeHarness::start_isolated(|config| config.listen = vec![address]).await
 }
 
 /// Waits until each node has received what the other has sent, within 1%, and `sender` has sent `min_bytes`.
@@ -36,9 +30,9 @@ async fn wait_for_matching_totals(sender: &mut NodeHarness, receiver: &mut NodeH
 }
 
 async fn assert_values_are_counted(listen: &str) {
-    let mut receiver = start(listen).await;
-    let mut sender = start(listen).await;
-    sender.run_ok(&format!("dial {}", receiver.address())).await;
+    let mut receiver = NodeHarness::start_listening(listen).await;
+    let mut sender = NodeHarness::start_listening(listen).await;
+    sender.dial(&receiver).await;
     for number in 0..100 {
         sender.run_ok(&format!("put key{number} {}", "x".repeat(10_000))).await;
     }
@@ -57,9 +51,9 @@ async fn both_sides_count_the_same_bytes_over_quic() {
 
 #[tokio::test]
 async fn bytes_of_the_separate_client_count() {
-    let mut server = start("/ip4/127.0.0.1/tcp/0").await;
+    let mut server = NodeHarness::start_listening("/ip4/127.0.0.1/tcp/0").await;
     server.run_err(&format!("put big {}", "x".repeat(10_000))).await;
-    let mut asker = start("/ip4/127.0.0.1/tcp/0").await;
+    let mut asker = NodeHarness::start_listening("/ip4/127.0.0.1/tcp/0").await;
     asker.run_ok(&format!("ask {} big", server.address())).await;
 
     asker.wait_for_state(|state| totals(state).bytes_in > 10_000).await;

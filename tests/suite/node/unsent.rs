@@ -11,18 +11,10 @@ use kadscope_engine::{
 };
 use parking_lot::Mutex;
 
-use crate::common::{NodeHarness, assert_command_result, identity::new_identity, key};
+use crate::common::{NodeHarness, identity::new_identity, key};
 
 const WILL_BE_SENT: &str = "will be sent as soon as a server is reachable";
 const IPNS_NAME: &str = "/ipns/12D3KooWGt4zYgAjoaUHUWadfBqCtYn4bmqvBzGpMxxhGzXmJKEu";
-
-async fn start_node() -> NodeHarness {
-    NodeHarness::start_isolated(|_| {}).await
-}
-
-async fn connect(from: &mut NodeHarness, to: &NodeHarness) {
-    assert_command_result(from, &format!("dial {}", to.address()), true, "connected to").await;
-}
 
 async fn wait_for_notice(node: &mut NodeHarness, text: &str) {
     node.wait_for_state(|state| state.notices.newest_first().any(|notice| notice.kind.text().contains(text))).await;
@@ -34,14 +26,13 @@ fn count_unsent_records(state: &State) -> usize {
 
 #[tokio::test]
 async fn value_and_announcement_are_sent_to_the_first_server() {
-    let mut node = start_node().await;
-    assert_command_result(&mut node, "put foo old", false, WILL_BE_SENT).await;
-    assert_command_result(&mut node, "put foo bar", false, WILL_BE_SENT).await;
-    assert_command_result(&mut node, "provide film", false, WILL_BE_SENT).await;
+    let mut node = NodeHarness::start().await;
+    node.assert_fails("put foo old", WILL_BE_SENT).await;
+    node.assert_fails("put foo bar", WILL_BE_SENT).await;
+    node.assert_fails("provide film", WILL_BE_SENT).await;
     assert_eq!(count_unsent_records(&node.state), 2);
 
-    let mut server = start_node().await;
-    connect(&mut server, &node).await;
+    let mut server = NodeHarness::join(&[&node], |_| {}).await;
     wait_for_notice(&mut node, "put foo: acknowledged by 1 of 1 peer. The value was queued until").await;
     wait_for_notice(&mut node, "The announcement was queued until").await;
     assert_eq!(count_unsent_records(&node.state), 0);
@@ -53,45 +44,42 @@ async fn value_and_announcement_are_sent_to_the_first_server() {
 
 #[tokio::test]
 async fn remove_and_unprovide_cancel_the_send() {
-    let mut node = start_node().await;
-    assert_command_result(&mut node, "put canceled 1", false, WILL_BE_SENT).await;
-    assert_command_result(&mut node, "provide canceled", false, WILL_BE_SENT).await;
-    assert_command_result(&mut node, "remove canceled", true, "removed").await;
-    assert_command_result(&mut node, "unprovide canceled", true, "no longer announced").await;
-    assert_command_result(&mut node, "put wanted 2", false, WILL_BE_SENT).await;
+    let mut node = NodeHarness::start().await;
+    node.assert_fails("put canceled 1", WILL_BE_SENT).await;
+    node.assert_fails("provide canceled", WILL_BE_SENT).await;
+    node.assert_succeeds("remove canceled", "removed").await;
+    node.assert_succeeds("unprovide canceled", "no longer announced").await;
+    node.assert_fails("put wanted 2", WILL_BE_SENT).await;
     assert_eq!(node.state.unsent_records.len(), 1);
 
-    let mut server = start_node().await;
-    connect(&mut server, &node).await;
+    let mut server = NodeHarness::join(&[&node], |_| {}).await;
     wait_for_notice(&mut node, "put wanted: acknowledged").await;
     server.wait_for_table_size(1).await;
-    assert_command_result(&mut server, "get canceled", false, "not found").await;
+    server.assert_fails("get canceled", "not found").await;
     assert_eq!(server.state.records.counts(), RecordCounts { values: 1, providers: 0 });
 }
 
 #[tokio::test]
 async fn value_is_sent_after_the_only_known_server_has_stopped() {
-    let mut node = start_node().await;
-    let stopped = start_node().await;
-    connect(&mut node, &stopped).await;
+    let mut node = NodeHarness::start().await;
+    let stopped = NodeHarness::start().await;
+    node.dial(&stopped).await;
     node.wait_for_table_size(1).await;
     stopped.stop().await;
     node.wait_for_state(|state| state.peers.connected_count() == 0).await;
-    assert_command_result(&mut node, "put foo bar", false, WILL_BE_SENT).await;
+    node.assert_fails("put foo bar", WILL_BE_SENT).await;
 
-    let mut server = start_node().await;
-    connect(&mut server, &node).await;
+    let mut server = NodeHarness::join(&[&node], |_| {}).await;
     server.wait_for_state(|state| state.records.find_value(&key("foo")).is_some()).await;
 }
 
 #[tokio::test]
 async fn more_records_than_parallel_retries_all_arrive() {
-    let mut node = start_node().await;
+    let mut node = NodeHarness::start().await;
     for index in 0..25 {
-        assert_command_result(&mut node, &format!("put key{index} value"), false, WILL_BE_SENT).await;
+        node.assert_fails(&format!("put key{index} value"), WILL_BE_SENT).await;
     }
-    let mut server = start_node().await;
-    connect(&mut server, &node).await;
+    let mut server = NodeHarness::join(&[&node], |_| {}).await;
     server.wait_for_state(|state| state.records.len() == 25).await;
     node.wait_for_state(|state| state.unsent_records.is_empty()).await;
 }
@@ -99,7 +87,7 @@ async fn more_records_than_parallel_retries_all_arrive() {
 /// Starts a server that rejects every value, and connects it to `node`.
 async fn connect_full_server(node: &NodeHarness) -> NodeHarness {
     let mut server = NodeHarness::start_isolated(|config| config.max_records = 0).await;
-    connect(&mut server, node).await;
+    server.dial(node).await;
     server
 }
 
@@ -113,14 +101,13 @@ async fn count_refusals(server: &mut NodeHarness) -> usize {
 async fn rejected_value_is_sent_to_the_next_server_only() {
     let ipns_record = hex(include_bytes!("../../../engine/testdata/ipns/sequence-8.ipns"));
     for put in ["put foo bar".to_owned(), format!("put {IPNS_NAME} {ipns_record}")] {
-        let mut node = start_node().await;
+        let mut node = NodeHarness::start().await;
         node.assert_fails(&put, WILL_BE_SENT).await;
         let mut full_server = connect_full_server(&node).await;
         wait_for_notice(&mut node, "stays queued for another server").await;
         assert_eq!(node.state.unsent_records.len(), 1);
 
-        let mut server = start_node().await;
-        connect(&mut server, &node).await;
+        let _server = NodeHarness::join(&[&node], |_| {}).await;
         wait_for_notice(&mut node, "acknowledged by 1 of 1 peer. The value was queued until").await;
         assert_eq!(node.state.unsent_records.len(), 0);
         assert_eq!(count_refusals(&mut full_server).await, 1);
@@ -133,7 +120,7 @@ async fn rejected_value_is_sent_again_when_it_is_next_due() {
     let mut server = NodeHarness::start_isolated(|config| config.max_records = 1).await;
     server.run_err("put other value").await;
     node.assert_fails("put foo bar", WILL_BE_SENT).await;
-    connect(&mut server, &node).await;
+    server.dial(&node).await;
     server.wait_for_event(|event| matches!(event, Event::Node(NodeEvent::RecordRefused { .. }))).await;
 
     server.run_ok("remove other").await;
@@ -142,7 +129,7 @@ async fn rejected_value_is_sent_again_when_it_is_next_due() {
 
 #[tokio::test]
 async fn value_is_given_up_after_five_servers_have_rejected_it() {
-    let mut node = start_node().await;
+    let mut node = NodeHarness::start().await;
     node.assert_fails("put foo bar", WILL_BE_SENT).await;
     let mut servers = Vec::new();
     for _ in 0..5 {
@@ -157,17 +144,16 @@ async fn value_is_given_up_after_five_servers_have_rejected_it() {
 
 #[tokio::test]
 async fn ipns_record_is_sent_unless_a_peer_holds_a_newer_one() {
-    let mut newer = start_node().await;
+    let mut newer = NodeHarness::start().await;
     let put_newer = format!("put {IPNS_NAME} {}", hex(include_bytes!("../../../engine/testdata/ipns/sequence-8.ipns")));
-    assert_command_result(&mut newer, &put_newer, false, WILL_BE_SENT).await;
-    let mut server = start_node().await;
-    connect(&mut server, &newer).await;
+    newer.assert_fails(&put_newer, WILL_BE_SENT).await;
+    let server = NodeHarness::join(&[&newer], |_| {}).await;
     wait_for_notice(&mut newer, "The value was queued until").await;
 
-    let mut older = start_node().await;
+    let mut older = NodeHarness::start().await;
     let put_older = format!("put {IPNS_NAME} {}", hex(include_bytes!("../../../engine/testdata/ipns/sequence-7.ipns")));
-    assert_command_result(&mut older, &put_older, false, WILL_BE_SENT).await;
-    connect(&mut older, &server).await;
+    older.assert_fails(&put_older, WILL_BE_SENT).await;
+    older.dial(&server).await;
     wait_for_notice(&mut older, "is not republished").await;
     assert_eq!(older.state.unsent_records.len(), 0);
 }
@@ -181,8 +167,7 @@ async fn unsent_record_of_an_earlier_run_is_marked_and_sent() {
     let mut node = NodeHarness::start_isolated(|config| config.data = Some(Arc::new(Mutex::new(data)))).await;
     node.wait_for_state(|state| count_unsent_records(state) == 1).await;
 
-    let mut server = start_node().await;
-    connect(&mut server, &node).await;
+    let _server = NodeHarness::join(&[&node], |_| {}).await;
     wait_for_notice(&mut node, "The value was queued until").await;
     assert_eq!(count_unsent_records(&node.state), 0);
 }

@@ -16,23 +16,10 @@ pub(super) fn holds(state: &State, name: &str, value: &str) -> bool {
     state.records.find_value(&key(name)).is_some_and(|record| record.value.as_deref() == Some(value.as_bytes()))
 }
 
-async fn start_node() -> NodeHarness {
-    NodeHarness::start_isolated(|_| {}).await
-}
-
-/// Connects two nodes, and waits until each knows that the other is a server.
-pub(super) async fn connect(from: &mut NodeHarness, to: &mut NodeHarness) {
-    from.run_ok(&format!("dial {}", to.address())).await;
-    let ids = [to.state.session.peer, from.state.session.peer];
-    for (node, peer) in [from, to].into_iter().zip(ids) {
-        node.wait_for_state(|state| state.buckets.bucket_containing(&peer).is_some()).await;
-    }
-}
-
 /// Gives a value to a server from a publisher that then leaves.
 async fn publish_and_leave(server: &mut NodeHarness, line: &str, configure: impl FnOnce(&mut Config)) {
     let mut publisher = NodeHarness::start_isolated(configure).await;
-    connect(&mut publisher, server).await;
+    publisher.connect(server).await;
     publisher.run_ok(line).await;
     let peer = publisher.state.session.peer;
     publisher.stop().await;
@@ -52,11 +39,11 @@ async fn wait_for_notice(node: &mut NodeHarness, text: &str) {
 
 #[tokio::test]
 async fn holder_that_missed_an_update_gets_it_and_does_not_undo_it() {
-    let (mut stale, mut current) = (start_node().await, start_node().await);
+    let (mut stale, mut current) = (NodeHarness::start().await, NodeHarness::start().await);
     publish_and_leave(&mut stale, "put room old", |_| {}).await;
     publish_and_leave(&mut current, "put room new", shorten_ttl).await;
 
-    connect(&mut stale, &mut current).await;
+    stale.connect(&mut current).await;
     stale.wait_for_state(|state| holds(state, "room", "new")).await;
     let handed_over = Transfer::HandedTo(stale.state.session.peer);
     let has_handed_over = |state: &State| {
@@ -78,9 +65,9 @@ async fn get_leads_with_the_newest_value_that_meets_the_quorum() {
         publish_and_leave(&mut server, &line, |_| {}).await;
         servers.push(server);
     }
-    let mut reader = start_node().await;
+    let mut reader = NodeHarness::start().await;
     for server in &mut servers {
-        connect(&mut reader, server).await;
+        reader.connect(server).await;
     }
 
     let result = reader.run_ok("get room").await;
@@ -100,13 +87,13 @@ async fn get_leads_with_the_newest_value_that_meets_the_quorum() {
 
 #[tokio::test]
 async fn value_outlives_the_nodes_that_held_it() {
-    let (mut first, mut second) = (start_node().await, start_node().await);
-    connect(&mut first, &mut second).await;
+    let (mut first, mut second) = (NodeHarness::start().await, NodeHarness::start().await);
+    first.connect(&mut second).await;
     first.run_ok("put room 101").await;
 
-    let mut newcomer = start_node().await;
-    connect(&mut newcomer, &mut first).await;
-    connect(&mut newcomer, &mut second).await;
+    let mut newcomer = NodeHarness::start().await;
+    newcomer.connect(&mut first).await;
+    newcomer.connect(&mut second).await;
     first.stop().await;
     second.stop().await;
     newcomer.assert_succeeds("get room", "get room: 101").await;
@@ -116,9 +103,9 @@ async fn value_outlives_the_nodes_that_held_it() {
 async fn node_says_if_it_could_not_hand_a_value_over() {
     let mut full = NodeHarness::start_isolated(|config| config.max_records = 0).await;
     for server in [None, Some(&mut full)] {
-        let mut node = start_node().await;
+        let mut node = NodeHarness::start().await;
         if let Some(server) = server {
-            connect(&mut node, server).await;
+            node.connect(server).await;
         }
         node.run_err("put room 101").await;
         let events = node.stop().await;
@@ -130,7 +117,7 @@ async fn node_says_if_it_could_not_hand_a_value_over() {
 
 #[tokio::test]
 async fn holder_with_a_short_ttl_keeps_the_newer_value() {
-    let mut stale = start_node().await;
+    let mut stale = NodeHarness::start().await;
     let mut current = NodeHarness::start_isolated(|config| {
         config.record_ttl = Duration::from_secs(3_600);
         config.policy.hands_over = false;
@@ -139,7 +126,7 @@ async fn holder_with_a_short_ttl_keeps_the_newer_value() {
     publish_and_leave(&mut stale, "put room old", |_| {}).await;
     publish_and_leave(&mut current, "put room new", shorten_ttl).await;
 
-    connect(&mut stale, &mut current).await;
+    stale.connect(&mut current).await;
     let ignored = Transfer::IgnoredFrom(stale.state.session.peer);
     let has_ignored = |state: &State| {
         let record = state.records.find_value(&key("room"));
@@ -151,8 +138,8 @@ async fn holder_with_a_short_ttl_keeps_the_newer_value() {
 
 #[tokio::test]
 async fn one_of_two_simultaneous_puts_wins_and_keeps_its_publisher() {
-    let (mut first, mut second) = (start_node().await, start_node().await);
-    connect(&mut first, &mut second).await;
+    let (mut first, mut second) = (NodeHarness::start().await, NodeHarness::start().await);
+    first.connect(&mut second).await;
     first.submit("put room first").await;
     second.submit("put room second").await;
 
@@ -181,8 +168,8 @@ async fn restored_copy_is_handed_to_a_new_node() {
     machine.stop(holder).await;
 
     let mut holder = machine.start(|_| {}).await;
-    let mut newcomer = start_node().await;
-    connect(&mut newcomer, &mut holder).await;
+    let mut newcomer = NodeHarness::start().await;
+    newcomer.connect(&mut holder).await;
     newcomer.wait_for_state(|state| holds(state, "room", "101")).await;
 }
 
@@ -192,21 +179,21 @@ async fn restarted_publisher_keeps_a_value_that_looks_older_than_the_one_it_repl
         let (mut publisher_machine, mut holder_machine) = (Machine::new(), Machine::new());
         let mut publisher = publisher_machine.start(|_| {}).await;
         let mut holder = holder_machine.start(|_| {}).await;
-        connect(&mut publisher, &mut holder).await;
+        publisher.connect(&mut holder).await;
         publisher.run_ok("put room old").await;
         holder_machine.stop(holder).await;
         publisher_machine.stop(publisher).await;
 
         let mut publisher = publisher_machine.start(configure).await;
-        let mut other = start_node().await;
-        connect(&mut publisher, &mut other).await;
+        let mut other = NodeHarness::start().await;
+        publisher.connect(&mut other).await;
         publisher.run_ok("put room new").await;
         other.stop().await;
         publisher_machine.stop(publisher).await;
 
         let mut publisher = publisher_machine.start(configure).await;
         let mut holder = holder_machine.start(|_| {}).await;
-        connect(&mut publisher, &mut holder).await;
+        publisher.connect(&mut holder).await;
         holder.wait_for_state(|state| holds(state, "room", "new")).await;
     }
 }
@@ -218,8 +205,8 @@ async fn expired_provider_records_make_room() {
         config.record_ttl = Duration::from_secs(1);
     })
     .await;
-    let mut provider = start_node().await;
-    connect(&mut provider, &mut server).await;
+    let mut provider = NodeHarness::start().await;
+    provider.connect(&mut server).await;
     provider.run_ok("provide first").await;
     server.wait_for_event(|event| matches!(event, Event::Node(NodeEvent::ProviderExpired { .. }))).await;
 
@@ -242,7 +229,7 @@ async fn joining_watching_and_leaving_send_another_program_no_replica() {
     let mut other = start_other_program().await;
     publish_and_leave(&mut other, "put updated new", shorten_ttl).await;
 
-    connect(&mut node, &mut other).await;
+    node.connect(&mut other).await;
     let sender = node.state.session.peer;
     let count = |other: &NodeHarness, kind: RpcKind| {
         other.state.requests.newest_first().filter(|request| request.peer == sender && request.kind == kind).count()
@@ -261,9 +248,9 @@ async fn majority_chooses_among_the_values_of_other_programs() {
         publish_and_leave(&mut server, &format!("put room {value}"), |_| {}).await;
         servers.push(server);
     }
-    let mut reader = start_node().await;
+    let mut reader = NodeHarness::start().await;
     for server in &mut servers {
-        connect(&mut reader, server).await;
+        reader.connect(server).await;
     }
 
     let result = reader.run_ok("get room").await;
@@ -274,12 +261,12 @@ async fn majority_chooses_among_the_values_of_other_programs() {
 
 #[tokio::test]
 async fn queued_put_that_has_been_overtaken_says_so() {
-    let mut offline = start_node().await;
+    let mut offline = NodeHarness::start().await;
     offline.run_err("put room old").await;
-    let mut server = start_node().await;
+    let mut server = NodeHarness::start().await;
     publish_and_leave(&mut server, "put room new", |_| {}).await;
 
-    connect(&mut offline, &mut server).await;
+    offline.connect(&mut server).await;
     wait_for_notice(&mut offline, "a later put has overtaken it").await;
     offline.assert_succeeds("get room", "get room: new (found here and at 1 peer)").await;
     assert!(offline.state.unsent_records.is_empty());
@@ -289,8 +276,8 @@ async fn queued_put_that_has_been_overtaken_says_so() {
 async fn removed_value_stays_away_after_a_restart_until_it_is_put_again() {
     let mut machine = Machine::new();
     let mut node = machine.start(|_| {}).await;
-    let mut holder = start_node().await;
-    connect(&mut node, &mut holder).await;
+    let mut holder = NodeHarness::start().await;
+    node.connect(&mut holder).await;
     node.run_ok("put removed 1").await;
     node.run_ok("remove removed").await;
     machine.stop(node).await;
@@ -298,7 +285,7 @@ async fn removed_value_stays_away_after_a_restart_until_it_is_put_again() {
 
     // Both keys are offered in one request.
     let mut node = machine.start(|_| {}).await;
-    connect(&mut node, &mut holder).await;
+    node.connect(&mut holder).await;
     node.wait_for_state(|state| holds(state, "wanted", "1")).await;
     assert!(!holds(&node.state, "removed", "1"));
 
@@ -308,24 +295,24 @@ async fn removed_value_stays_away_after_a_restart_until_it_is_put_again() {
 
 #[tokio::test]
 async fn provider_announces_to_a_new_server() {
-    let mut provider = start_node().await;
-    let mut first = start_node().await;
-    connect(&mut provider, &mut first).await;
+    let mut provider = NodeHarness::start().await;
+    let mut first = NodeHarness::start().await;
+    provider.connect(&mut first).await;
     provider.run_ok("provide film").await;
-    let mut newcomer = start_node().await;
-    connect(&mut newcomer, &mut provider).await;
+    let mut newcomer = NodeHarness::start().await;
+    newcomer.connect(&mut provider).await;
     newcomer.wait_for_state(|state| state.records.counts().providers == 1).await;
 }
 
 #[tokio::test]
 async fn notice_about_a_replaced_value_names_its_publisher() {
-    let mut node = start_node().await;
-    let mut holder = start_node().await;
+    let mut node = NodeHarness::start().await;
+    let mut holder = NodeHarness::start().await;
     node.run_err("put room old").await;
     publish_and_leave(&mut holder, "put room new", |_| {}).await;
     let publisher = holder.state.records.find_value(&key("room")).and_then(|record| record.publisher);
 
-    connect(&mut node, &mut holder).await;
+    node.connect(&mut holder).await;
     wait_for_notice(&mut node, &format!("{} replaced the value", short_id(&publisher.expect("a publisher")))).await;
     let notice = node.state.notices.newest_first().find(|notice| notice.kind.text().contains("replaced the value"));
     assert_eq!(notice.map(|notice| notice.kind.tone()), Some(Tone::Success), "an update is not an error");
@@ -342,7 +329,7 @@ async fn many_simultaneous_gets_return_the_newest_value() {
         servers.push(server);
     }
     for server in &mut servers {
-        connect(&mut reader, server).await;
+        reader.connect(server).await;
     }
 
     let earliest_timeout = Instant::now() + MAX_PEER_WAIT;
@@ -369,14 +356,14 @@ async fn many_simultaneous_gets_return_the_newest_value() {
 async fn outdated_value_stays_outdated_after_a_restart_until_it_is_put_again() {
     let mut machine = Machine::new();
     let mut node = machine.start(|_| {}).await;
-    let mut holder = start_node().await;
-    connect(&mut node, &mut holder).await;
+    let mut holder = NodeHarness::start().await;
+    node.connect(&mut holder).await;
     node.run_ok("put room old").await;
     holder.crash();
-    let mut witness = start_node().await;
+    let mut witness = NodeHarness::start().await;
     publish_and_leave(&mut witness, "put room new", |config| config.record_ttl = Duration::from_secs(5)).await;
     witness.wait_for_state(|state| !holds(state, "room", "new")).await;
-    connect(&mut node, &mut witness).await;
+    node.connect(&mut witness).await;
     wait_for_notice(&mut node, "a later put replaced it").await;
     witness.crash();
 
@@ -397,15 +384,15 @@ mod slow {
     #[tokio::test]
     #[ignore = "keeps a core busy for long: cargo test -- --ignored slow::"]
     async fn upkeep_leaves_the_queries_of_commands_in_the_list() {
-        let mut publisher = start_node().await;
-        let mut holder = start_node().await;
-        connect(&mut publisher, &mut holder).await;
+        let mut publisher = NodeHarness::start().await;
+        let mut holder = NodeHarness::start().await;
+        publisher.connect(&mut holder).await;
         for index in 0..30 {
             publisher.run_ok(&format!("put key{index} value")).await;
         }
         // Only a peer without versions needs a query for each value.
         let mut newcomer = start_other_program().await;
-        connect(&mut newcomer, &mut publisher).await;
+        newcomer.connect(&mut publisher).await;
         publisher.wait_for_state(|state| state.records.iter().any(|(_, record)| !record.transfers.is_empty())).await;
         newcomer.wait_for_state(|state| state.records.len() == 30).await;
         publisher.run_ok("get key0").await;

@@ -28,7 +28,7 @@ use crate::common::{
 async fn start_mesh(count: usize) -> Vec<NodeHarness> {
     let mut nodes = Vec::new();
     for _ in 0..count {
-        nodes.push(NodeHarness::start_isolated(|_| {}).await);
+        nodes.push(NodeHarness::start().await);
     }
 
     let addresses: Vec<Multiaddr> = nodes.iter().map(NodeHarness::address).collect();
@@ -111,7 +111,7 @@ async fn real_nodes_hold_acknowledged_records() {
 async fn provide_fails_without_external_address() {
     let external: Multiaddr = "/ip4/127.0.0.1/tcp/1".parse().expect("valid multiaddr");
     for external_addresses in [Vec::new(), vec![external.clone()]] {
-        let mut other = NodeHarness::start_isolated(|_| {}).await;
+        let mut other = NodeHarness::start().await;
         let mut node = NodeHarness::start_isolated(|config| {
             config.is_reachable = false;
             config.external = external_addresses.clone();
@@ -133,7 +133,7 @@ async fn provide_fails_without_external_address() {
 async fn unspecified_ip_in_identify_is_replaced_by_remote_ip() {
     // py-libp2p advertises its unspecified listen address like this.
     let unspecified = "/ip4/0.0.0.0/tcp/8000".parse().expect("valid multiaddr");
-    let mut node = NodeHarness::start_isolated(|_| {}).await;
+    let mut node = NodeHarness::start().await;
     let mut other = NodeHarness::start_isolated(|config| config.external = vec![unspecified]).await;
     other.run(&format!("dial {}", node.address())).await;
 
@@ -283,7 +283,7 @@ async fn start_peer_with_response(request_kind: u8, response: Vec<u8>) -> Script
 
 #[tokio::test(flavor = "multi_thread")]
 async fn crawl_reaches_peer_behind_silent_addresses() {
-    let other = NodeHarness::start_isolated(|_| {}).await;
+    let other = NodeHarness::start().await;
 
     // The kernel accepts connections to these listeners, but nothing ever responds.
     let silent: Vec<_> = (0..6).map(|_| TcpListener::bind("127.0.0.1:0").expect("failed to bind a port")).collect();
@@ -291,7 +291,7 @@ async fn crawl_reaches_peer_behind_silent_addresses() {
     let addresses = ports.map(|port| format!("/ip4/127.0.0.1/tcp/{port}")).chain([other.address().to_string()]);
 
     let peer = other.state.session.peer;
-    let mut node = NodeHarness::start_isolated(|_| {}).await;
+    let mut node = NodeHarness::start().await;
     for address in addresses {
         node.run_ok(&format!("add {peer} {address}")).await;
     }

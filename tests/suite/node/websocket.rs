@@ -68,7 +68,7 @@ async fn values_are_exchanged_over_websocket() {
     publisher.run_ok("put greeting hello").await;
     holder.wait_for_state(|state| state.records.find_value(&key("greeting")).is_some()).await;
 
-    let mut reader = NodeHarness::start_isolated(|_| {}).await;
+    let mut reader = NodeHarness::start().await;
     for command in ["dial", "ping", "table"] {
         reader.run_ok(&format!("{command} {}", holder.address())).await;
     }
@@ -138,7 +138,7 @@ fn certificate_from_the_future_points_to_the_clock() {
 async fn failed_upgrade_names_its_cause() {
     let endless_header = format!("HTTP/1.1 101 Switching Protocols\r\nCookie: {}", "x".repeat(100_000));
 
-    let mut node = NodeHarness::start_isolated(|_| {}).await;
+    let mut node = NodeHarness::start().await;
     for (protocol, response, expected) in [
         ("wss", TLS_VERSION_ALERT, "TLS 1.3 is required; the server may only offer TLS 1.2"),
         ("ws", b"HTTP/1.1 400 Bad Request\r\n\r\n", "(HTTP 400); a proxy must forward the Upgrade header"),
@@ -170,7 +170,7 @@ async fn tls_failure_outranks_refusal_at_another_address() {
         drain(stream);
     });
 
-    let mut node = NodeHarness::start_isolated(|_| {}).await;
+    let mut node = NodeHarness::start().await;
     node.run_ok(&format!("add {OFFLINE_PEER} /ip4/127.0.0.1/tcp/{port}/wss")).await;
     node.run_ok(&format!("add {OFFLINE_PEER} /ip4/127.0.0.1/tcp/{refused}")).await;
     node.assert_fails(&format!("ping {OFFLINE_PEER}"), "may only offer TLS 1.2").await;
@@ -219,7 +219,7 @@ async fn huge_frame_from_dialed_peer_is_refused() {
         drain(client);
     });
 
-    let mut node = NodeHarness::start_isolated(|_| {}).await;
+    let mut node = NodeHarness::start().await;
     let (failure, _) = failing_dial(&mut node, &format!("/ip4/127.0.0.1/tcp/{port}/ws")).await;
     assert_eq!(failure, Failure::Other("the peer sent a WebSocket message of more than 1 MiB".to_owned()));
 }
@@ -241,7 +241,7 @@ fn spawn_js_node() -> Option<(Process, String)> {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn http_path_is_requested() {
-    let mut node = NodeHarness::start_isolated(|_| {}).await;
+    let mut node = NodeHarness::start().await;
     for path in ["dht%2Fnode1", "%2Fdht%2Fnode1"] {
         let (sender, requests) = mpsc::channel();
         let port = spawn_tcp_server(move |stream| {
@@ -278,10 +278,10 @@ mod slow {
         let peer = address.rsplit('/').next().expect("the address should end with a peer ID");
 
         // The node under test learns about the js-libp2p node only through the bridge.
-        let mut bridge = NodeHarness::start_isolated(|_| {}).await;
+        let mut bridge = NodeHarness::start().await;
         bridge.run_ok(&format!("dial {address}")).await;
         bridge.wait_for_table_size(1).await;
-        let mut node = NodeHarness::start_isolated(|_| {}).await;
+        let mut node = NodeHarness::start().await;
         node.run_ok(&format!("dial {}", bridge.address())).await;
         node.wait_for_table_size(1).await;
 

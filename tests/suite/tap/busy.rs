@@ -196,7 +196,7 @@ async fn late_viewer_claims_only_what_is_known() {
 #[tokio::test(flavor = "multi_thread")]
 async fn program_without_ping_is_called_up() {
     let program = Program::plain(&[]).await;
-    let mut node = NodeHarness::start_isolated(|_| {}).await;
+    let mut node = NodeHarness::start().await;
     node.assert_fails(&format!("ping {}", program.dial_address()), "is up, but does not support ping").await;
 }
 

@@ -5,7 +5,7 @@ use libp2p::identity::Keypair;
 
 use crate::{
     common::{NodeHarness, static_network::random_identity},
-    node::upkeep::{connect, holds},
+    node::upkeep::holds,
 };
 
 /// Starts a node at a new address.
@@ -25,11 +25,11 @@ async fn updates_reach_a_peer_beside_its_dead_connection() {
     let paths = Paths::new(1);
     let mut node = NodeHarness::start_in_memory(|_| {}).await;
     let mut peer = start_peer(&identity, &paths).await;
-    connect(&mut peer, &mut node).await;
+    peer.connect(&mut node).await;
     paths.mute(&peer.state.listen_addresses[0]);
     peer.crash();
     let mut peer = start_peer(&identity, &paths).await;
-    connect(&mut peer, &mut node).await;
+    peer.connect(&mut node).await;
 
     for value in ["red", "green", "blue", "black"] {
         node.assert_succeeds(&format!("put color {value}"), "acknowledged by 1 of 1 peer").await;
@@ -46,12 +46,12 @@ async fn holder_that_restarts_unnoticed_gets_the_provider_record_back() {
     let paths = Paths::new(1);
     let mut node = NodeHarness::start_in_memory(|_| {}).await;
     let mut first = NodeHarness::start_in_memory(|_| {}).await;
-    connect(&mut first, &mut node).await;
+    first.connect(&mut node).await;
     node.run_ok("provide film").await;
 
     for _ in 0..2 {
         let mut holder = start_peer(&identity, &paths).await;
-        connect(&mut holder, &mut node).await;
+        holder.connect(&mut node).await;
         holder.wait_for_state(|state| state.records.counts().providers == 1).await;
         paths.mute(&holder.state.listen_addresses[0]);
         holder.crash();

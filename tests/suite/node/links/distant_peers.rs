@@ -11,7 +11,7 @@ use kadscope_engine::{
 
 use crate::{
     common::{NodeHarness, assertions::assert_not_contains, static_network::random_identity, wait::within_deadline},
-    node::upkeep::{connect, holds},
+    node::upkeep::holds,
 };
 
 /// A request takes two of these, which is longer than a near peer may take.
@@ -31,7 +31,7 @@ async fn join_peer(node: &mut NodeHarness, round_trip: Duration) -> NodeHarness 
         config.listen = vec![address];
     })
     .await;
-    connect(&mut distant, node).await;
+    distant.connect(node).await;
 
     let id = distant.state.session.peer;
     let is_measurement = |event: &Event| matches!(event, Event::Node(NodeEvent::Rtt { peer, .. }) if *peer == id);
@@ -49,7 +49,7 @@ async fn lookups_include_a_distant_minority() {
     let mut near_peers = Vec::new();
     for _ in 0..3 {
         let mut near = NodeHarness::start_in_memory(|_| {}).await;
-        connect(&mut near, &mut node).await;
+        near.connect(&mut node).await;
         near_peers.push(near);
     }
     node.assert_succeeds("closest a", "3 found").await;
@@ -73,7 +73,7 @@ async fn direct_request_waits_for_the_dial_to_a_distant_peer() {
 async fn exit_hands_a_value_to_a_distant_newcomer() {
     let mut node = NodeHarness::start_in_memory(|_| {}).await;
     let mut publisher = NodeHarness::start_in_memory(|_| {}).await;
-    connect(&mut publisher, &mut node).await;
+    publisher.connect(&mut node).await;
     publisher.run_ok("put a hello").await;
     publisher.stop().await;
     let mut distant = join_distant_peer(&mut node).await;
@@ -100,7 +100,7 @@ async fn exit_goes_on_while_values_are_being_confirmed() {
 
     let mut node = NodeHarness::start_in_memory(|_| {}).await;
     let mut publisher = NodeHarness::start_in_memory(|_| {}).await;
-    connect(&mut publisher, &mut node).await;
+    publisher.connect(&mut node).await;
     for number in 0..VALUE_COUNT {
         publisher.run_ok(&format!("put key{number} {}", "x".repeat(15_000))).await;
     }

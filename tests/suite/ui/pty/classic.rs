@@ -94,13 +94,13 @@ fn alone() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn piped_beside_a_peer() {
-    let peer = NodeHarness::start_isolated(|_| {}).await;
+    let peer = NodeHarness::start().await;
     assert_piped(&[&LOOPBACK_ARGS[..], &["--peer", &peer.address().to_string()]].concat(), BESIDE_A_PEER);
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn typed_beside_a_peer() {
-    let peer = NodeHarness::start_isolated(|_| {}).await;
+    let peer = NodeHarness::start().await;
     assert_typed(
         &[&LOOPBACK_ARGS[..], &["--peer", &peer.address().to_string()]].concat(),
         "1 connected",

@@ -8,7 +8,7 @@ use super::{
     checks::{draw, marked_leaves, typed_queries},
     evidence::{query_view, record_view},
     network::{Network, Setup},
-    peers::{join, world_of},
+    peers::world_of,
     play_checked,
     rows::{lookup_text, row_of},
 };
@@ -164,8 +164,8 @@ async fn tree_stays_below_the_lookup_when_a_node_restarts() {
 #[tokio::test]
 async fn expiry_reaches_every_view() {
     let ttl = Duration::from_secs(3_600);
-    let mut bob = join(&[], |config| config.record_ttl = ttl).await;
-    let mut alice = join(&[&bob], |_| {}).await;
+    let mut bob = NodeHarness::start_isolated(|config| config.record_ttl = ttl).await;
+    let mut alice = NodeHarness::join(&[&bob], |_| {}).await;
     bob.wait_for_table_size(1).await;
     for line in ["put a b", "copies a"] {
         bob.run_ok(line).await;
@@ -186,8 +186,8 @@ async fn expiry_reaches_every_view() {
 
 #[tokio::test]
 async fn copies_forgets_a_provider_that_nobody_names() {
-    let mut bob = join(&[], |_| {}).await;
-    let mut alice = join(&[&bob], |config| config.mode = ModeChoice::Client).await;
+    let mut bob = NodeHarness::start().await;
+    let mut alice = NodeHarness::join(&[&bob], |config| config.mode = ModeChoice::Client).await;
     bob.run("provide film").await;
     alice.run_ok("providers film").await;
     assert_shows(&draw(&world_of(&alice)).text(), "provides it");
@@ -199,10 +199,10 @@ async fn copies_forgets_a_provider_that_nobody_names() {
 
 #[tokio::test]
 async fn put_names_the_cause_of_its_missing_copies() {
-    let full = join(&[], |config| config.max_records = 1).await;
-    let bob = join(&[], |_| {}).await;
-    let carol = join(&[], |_| {}).await;
-    let mut alice = join(&[&full, &bob, &carol], |_| {}).await;
+    let full = NodeHarness::start_isolated(|config| config.max_records = 1).await;
+    let bob = NodeHarness::start().await;
+    let carol = NodeHarness::start().await;
+    let mut alice = NodeHarness::join(&[&full, &bob, &carol], |_| {}).await;
     alice.run_ok("put a b").await;
     alice.run_ok("put c d").await;
     assert_shows(&world_of(&alice).screen(250, 70), "its store may be full");
@@ -216,7 +216,7 @@ async fn put_names_the_cause_of_its_missing_copies() {
 
 #[tokio::test]
 async fn empty_records_make_room_for_the_address() {
-    let alice = join(&[], |config| "/myapp/kad/1.0.0".clone_into(&mut config.protocol)).await;
+    let alice = NodeHarness::start_isolated(|config| "/myapp/kad/1.0.0".clone_into(&mut config.protocol)).await;
     // A loopback address is not worth showing.
     let mut world = world_of(&alice);
     world.state.listen_addresses = vec![multiaddr("/ip4/192.168.1.7/tcp/40001")];
@@ -225,9 +225,9 @@ async fn empty_records_make_room_for_the_address() {
 
 #[tokio::test]
 async fn vanished_peer_is_described_in_every_view() {
-    let bob = join(&[], |_| {}).await;
-    let carol = join(&[&bob], |_| {}).await;
-    let mut alice = join(&[&bob, &carol], |_| {}).await;
+    let bob = NodeHarness::start().await;
+    let carol = NodeHarness::join(&[&bob], |_| {}).await;
+    let mut alice = NodeHarness::join(&[&bob, &carol], |_| {}).await;
     let [peer, owner] = [&bob, &carol].map(|node| node.state.session.peer);
     alice.run_ok(&format!("table {owner}")).await;
 

@@ -2,11 +2,7 @@
 
 use kadscope_engine::state::{Peer, Query};
 
-use super::{
-    super::*,
-    checks::draw,
-    peers::{join, world_of},
-};
+use super::{super::*, checks::draw, peers::world_of};
 use crate::common::NodeHarness;
 
 const TREE_TITLE: &str = "├ all 200 nodes, by hash";
@@ -51,9 +47,9 @@ async fn tree_stands_still_below_the_lookups_in_a_laptop_window() {
 async fn twenty_real_nodes_with_small_buckets_have_a_tree_in_a_laptop_window() {
     let mut nodes = Vec::new();
     for _ in 0..19 {
-        nodes.push(join(&[], |config| config.k = 4).await);
+        nodes.push(NodeHarness::start_isolated(|config| config.k = 4).await);
     }
-    let mut alice = join(&nodes.iter().collect::<Vec<_>>(), |config| config.k = 4).await;
+    let mut alice = NodeHarness::join(&nodes.iter().collect::<Vec<_>>(), |config| config.k = 4).await;
     alice.wait_for_state(|state| state.peers.server_count() == 19).await;
     alice.run_ok("put color blue").await;
     assert_shows(&world_of(&alice).screen(160, 45), "├ you and 19 known peers, by hash");
@@ -68,8 +64,8 @@ async fn provider_is_told_why_no_peer_names_it() {
     assert_shows(&unwrapped(&lookup(&demo)), advice);
     assert_shows(&world_of(&demo).after(Action::Explain).screen(120, 30), "The content stays on the provider");
 
-    let bob = join(&[], |_| {}).await;
-    let mut alice = join(&[&bob], |_| {}).await;
+    let bob = NodeHarness::start().await;
+    let mut alice = NodeHarness::join(&[&bob], |_| {}).await;
     alice.run_ok("provide film").await;
     alice.run_ok("providers film").await;
     assert_shows(&unwrapped(&lookup(&alice)), "may leave out the provider that is asking, so ask from another node");
@@ -77,9 +73,9 @@ async fn provider_is_told_why_no_peer_names_it() {
 
 #[tokio::test]
 async fn provider_stays_current_when_a_peer_that_points_to_it_leaves() {
-    let mut bob = join(&[], |_| {}).await;
-    let mut carol = join(&[&bob], |_| {}).await;
-    let mut alice = join(&[&bob, &carol], |_| {}).await;
+    let mut bob = NodeHarness::start().await;
+    let mut carol = NodeHarness::join(&[&bob], |_| {}).await;
+    let mut alice = NodeHarness::join(&[&bob, &carol], |_| {}).await;
     bob.wait_for_state(|state| state.buckets.entry_count() == 2).await;
     bob.run_ok("provide song").await;
     carol.wait_for_state(|state| state.records.len() == 1).await;
@@ -98,9 +94,9 @@ async fn provider_stays_current_when_a_peer_that_points_to_it_leaves() {
 
 #[tokio::test]
 async fn holder_that_leaves_is_gone_although_its_value_was_replaced() {
-    let mut bob = join(&[], |_| {}).await;
-    let carol = join(&[&bob], |_| {}).await;
-    let mut alice = join(&[&bob, &carol], |_| {}).await;
+    let mut bob = NodeHarness::start().await;
+    let carol = NodeHarness::join(&[&bob], |_| {}).await;
+    let mut alice = NodeHarness::join(&[&bob, &carol], |_| {}).await;
     alice.run_ok("put foo old").await;
     alice.run_ok("get foo").await;
 
@@ -117,9 +113,9 @@ async fn holder_that_leaves_is_gone_although_its_value_was_replaced() {
 async fn headline_and_tree_count_the_same_peers() {
     let mut peers = Vec::new();
     for _ in 0..4 {
-        peers.push(join(&[], |_| {}).await);
+        peers.push(NodeHarness::start().await);
     }
-    let mut alice = join(&peers.iter().collect::<Vec<_>>(), |_| {}).await;
+    let mut alice = NodeHarness::join(&peers.iter().collect::<Vec<_>>(), |_| {}).await;
     // A peer that leaves sooner is only a visitor.
     tokio::time::sleep(kadscope_engine::dht::GREETING_DELAY).await;
     alice.run_ok("put foo bar").await;
@@ -134,9 +130,9 @@ async fn headline_and_tree_count_the_same_peers() {
 
 #[tokio::test]
 async fn peers_that_still_point_to_a_former_provider_do_not_know_that_it_has_stopped() {
-    let bob = join(&[], |_| {}).await;
-    let carol = join(&[], |_| {}).await;
-    let mut alice = join(&[&bob, &carol], |_| {}).await;
+    let bob = NodeHarness::start().await;
+    let carol = NodeHarness::start().await;
+    let mut alice = NodeHarness::join(&[&bob, &carol], |_| {}).await;
     alice.run_ok("provide film").await;
     alice.run_ok("copies --providers film").await;
     alice.run_ok("unprovide film").await;
@@ -148,9 +144,10 @@ async fn peers_that_still_point_to_a_former_provider_do_not_know_that_it_has_sto
 
 #[tokio::test]
 async fn client_does_not_count_as_a_peer_without_a_copy() {
-    let bob = join(&[], |_| {}).await;
-    let mut alice = join(&[&bob], |_| {}).await;
-    let _carol = join(&[&alice], |config| config.mode = kadscope_engine::command::ModeChoice::Client).await;
+    let bob = NodeHarness::start().await;
+    let mut alice = NodeHarness::join(&[&bob], |_| {}).await;
+    let _carol =
+        NodeHarness::join(&[&alice], |config| config.mode = kadscope_engine::command::ModeChoice::Client).await;
     alice.wait_for_state(|state| state.peers.iter().any(|peer| peer.is_server == Some(false))).await;
     alice.run_ok("put foo bar").await;
 
@@ -159,14 +156,14 @@ async fn client_does_not_count_as_a_peer_without_a_copy() {
 
 #[tokio::test]
 async fn lone_node_warns_in_both_panes_and_draws_no_empty_axis() {
-    let mut alice = join(&[], |_| {}).await;
+    let mut alice = NodeHarness::start().await;
     alice.run_err("put foo bar").await;
     alice.run_ok("get foo").await;
     let screen = draw(&world_of(&alice)).text();
     assert_shows(&screen, "! get foo: bar");
     assert_shows(&screen, "! get foo  ");
 
-    let _bob = join(&[&alice], |_| {}).await;
+    let _bob = NodeHarness::join(&[&alice], |_| {}).await;
     let is_delivered = |query: &Query| !query.stored_at.is_empty() && query.finished.is_some();
     alice.wait_for_state(|state| state.queries.iter().any(is_delivered)).await;
     let world = world_of(&alice);

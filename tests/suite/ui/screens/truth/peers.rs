@@ -28,15 +28,6 @@ pub(super) fn world_of(node: &NodeHarness) -> World {
     latest.map_or_else(|| world.clone(), |query| with_query(&world, query))
 }
 
-/// Starts a node that is connected to all of `peers`.
-pub(super) async fn join(peers: &[&NodeHarness], configure: impl FnOnce(&mut node::Config)) -> NodeHarness {
-    let mut node = NodeHarness::start_isolated(configure).await;
-    for peer in peers {
-        node.run_ok(&format!("dial {}", peer.address())).await;
-    }
-    node
-}
-
 fn find_key(is_suitable: impl Fn(&Position) -> bool) -> String {
     let mut keys = (0..u32::MAX).map(|number| format!("key{number}"));
     keys.find(|key| is_suitable(&Key::new(key.as_str()).position())).expect("some key is suitable")
@@ -44,10 +35,10 @@ fn find_key(is_suitable: impl Fn(&Position) -> bool) -> String {
 
 #[tokio::test]
 async fn holder_counts_itself_among_the_closest() {
-    let mut holder = join(&[], |config| config.k = 2).await;
-    let second = join(&[&holder], |config| config.k = 2).await;
-    let third = join(&[&holder, &second], |config| config.k = 2).await;
-    let mut publisher = join(&[&holder, &second, &third], |config| config.k = 2).await;
+    let mut holder = NodeHarness::start_isolated(|config| config.k = 2).await;
+    let second = NodeHarness::join(&[&holder], |config| config.k = 2).await;
+    let third = NodeHarness::join(&[&holder, &second], |config| config.k = 2).await;
+    let mut publisher = NodeHarness::join(&[&holder, &second, &third], |config| config.k = 2).await;
     let own = holder.state.position;
     let depth = [&second, &third, &publisher].map(|node| node.state.position.common_prefix(&own)).into_iter().max();
     let key = find_key(|key| Some(key.common_prefix(&own)) > depth);
@@ -65,8 +56,8 @@ async fn holder_counts_itself_among_the_closest() {
 
 #[tokio::test]
 async fn key_beyond_the_last_bucket_is_marked_beside_this_node() {
-    let bob = join(&[], |_| {}).await;
-    let mut alice = join(&[&bob], |_| {}).await;
+    let bob = NodeHarness::start().await;
+    let mut alice = NodeHarness::join(&[&bob], |_| {}).await;
     let own = alice.state.position;
     let key = find_key(|key| key.common_prefix(&own) > bob.state.position.common_prefix(&own));
     alice.run_ok(&format!("closest {key}")).await;
@@ -75,11 +66,11 @@ async fn key_beyond_the_last_bucket_is_marked_beside_this_node() {
 
 #[tokio::test]
 async fn peer_that_is_left_behind_during_its_dial_is_silent_in_every_pane() {
-    let bob = join(&[], |_| {}).await;
+    let bob = NodeHarness::start().await;
     // The system accepts connections to this port, as it does for a frozen process.
     let frozen = TcpListener::bind("127.0.0.1:0").expect("a port is free");
     let port = frozen.local_addr().expect("the socket is bound").port();
-    let mut alice = join(&[&bob], |config| config.slow_after = node::SlowAfter::Auto).await;
+    let mut alice = NodeHarness::join(&[&bob], |config| config.slow_after = node::SlowAfter::Auto).await;
     alice.run_ok(&format!("add {} /ip4/127.0.0.1/tcp/{port}", id(7))).await;
     alice.assert_succeeds("closest color", "Did not wait for 1 slow peer").await;
 
@@ -95,8 +86,8 @@ async fn peer_that_is_left_behind_during_its_dial_is_silent_in_every_pane() {
 
 #[tokio::test]
 async fn result_stays_when_a_peer_leaves() {
-    let bob = join(&[], |config| config.name = Some("bob".to_owned())).await;
-    let mut alice = join(&[&bob], |_| {}).await;
+    let bob = NodeHarness::start_isolated(|config| config.name = Some("bob".to_owned())).await;
+    let mut alice = NodeHarness::join(&[&bob], |_| {}).await;
     // A peer that leaves sooner is only a visitor.
     tokio::time::sleep(GREETING_DELAY).await;
     alice.run_ok("put color blue").await;
@@ -113,8 +104,8 @@ async fn result_stays_when_a_peer_leaves() {
 
 #[tokio::test]
 async fn page_of_copies_says_that_nobody_responds_any_more() {
-    let bob = join(&[], |_| {}).await;
-    let mut alice = join(&[&bob], |_| {}).await;
+    let bob = NodeHarness::start().await;
+    let mut alice = NodeHarness::join(&[&bob], |_| {}).await;
     alice.run_ok("put color blue").await;
     alice.run_ok("copies color").await;
     let page = |node: &NodeHarness| {
@@ -129,8 +120,8 @@ async fn page_of_copies_says_that_nobody_responds_any_more() {
 
 #[tokio::test]
 async fn crawl_leads_the_headline_until_the_next_query() {
-    let bob = join(&[], |_| {}).await;
-    let mut alice = join(&[&bob], |_| {}).await;
+    let bob = NodeHarness::start().await;
+    let mut alice = NodeHarness::join(&[&bob], |_| {}).await;
     alice.run_ok("put color blue").await;
     alice.run_ok("crawl").await;
     for (width, height) in [(80, 24), (200, 55)] {
@@ -151,9 +142,9 @@ async fn crawl_leads_the_headline_until_the_next_query() {
 
 #[tokio::test]
 async fn news_since_a_crawl_wins_on_the_tree() {
-    let bob = join(&[], |_| {}).await;
-    let carol = join(&[&bob], |_| {}).await;
-    let mut alice = join(&[&bob, &carol], |_| {}).await;
+    let bob = NodeHarness::start().await;
+    let carol = NodeHarness::join(&[&bob], |_| {}).await;
+    let mut alice = NodeHarness::join(&[&bob, &carol], |_| {}).await;
     alice.run_ok("crawl").await;
 
     let peer = carol.state.session.peer;
@@ -177,8 +168,8 @@ async fn stopped_node_is_not_found() {
 
 #[tokio::test]
 async fn only_a_demo_lists_the_records_of_a_peer() {
-    let bob = join(&[], |_| {}).await;
-    let world = world_of(&join(&[&bob], |_| {}).await);
+    let bob = NodeHarness::start().await;
+    let world = world_of(&NodeHarness::join(&[&bob], |_| {}).await);
     let peer = bob.state.session.peer;
 
     let view = SessionView { state: &world.state, demo: &world.demo, now: world.now, history_start: None };
@@ -190,10 +181,10 @@ async fn only_a_demo_lists_the_records_of_a_peer() {
 
 #[tokio::test]
 async fn dialed_address_was_reached() {
-    let mut bob = join(&[], |_| {}).await;
-    let carol = join(&[&bob], |_| {}).await;
+    let mut bob = NodeHarness::start().await;
+    let carol = NodeHarness::join(&[&bob], |_| {}).await;
     bob.wait_for_table_size(1).await;
-    let mut alice = join(&[&carol, &bob], |_| {}).await;
+    let mut alice = NodeHarness::join(&[&carol, &bob], |_| {}).await;
     alice.run_ok("closest color").await;
 
     let page = draw(&world_of(&alice).with_page(Page::Peer(carol.state.session.peer))).text();
@@ -202,9 +193,9 @@ async fn dialed_address_was_reached() {
 
 #[tokio::test]
 async fn peer_at_an_address_without_an_id_is_found_by_dial() {
-    let bob = join(&[], |_| {}).await;
-    let carol = join(&[], |_| {}).await;
-    let mut alice = join(&[], |config| config.peers = bob.state.listen_addresses.clone()).await;
+    let bob = NodeHarness::start().await;
+    let carol = NodeHarness::start().await;
+    let mut alice = NodeHarness::start_isolated(|config| config.peers = bob.state.listen_addresses.clone()).await;
     alice.run_ok(&format!("dial {}", carol.state.listen_addresses[0])).await;
     alice.wait_for_table_size(2).await;
 
@@ -216,8 +207,8 @@ async fn peer_at_an_address_without_an_id_is_found_by_dial() {
 
 #[tokio::test]
 async fn lost_bootstrap_peer_is_kept_and_has_a_row() {
-    let bob = join(&[], |_| {}).await;
-    let mut alice = join(&[], |config| config.peers = vec![bob.address()]).await;
+    let bob = NodeHarness::start().await;
+    let mut alice = NodeHarness::start_isolated(|config| config.peers = vec![bob.address()]).await;
     alice.wait_for_state(|state| state.peers.server_count() == 1).await;
     bob.crash();
     alice.wait_for_state(|state| state.peers.iter().any(|peer| peer.lost_at.is_some())).await;
@@ -229,11 +220,11 @@ async fn lost_bootstrap_peer_is_kept_and_has_a_row() {
 
 #[tokio::test]
 async fn peer_that_refused_a_value_is_no_copy() {
-    let mut full = join(&[], |config| config.max_records = 1).await;
-    join(&[&full], |_| {}).await.run_ok("put size large").await;
+    let mut full = NodeHarness::start_isolated(|config| config.max_records = 1).await;
+    NodeHarness::join(&[&full], |_| {}).await.run_ok("put size large").await;
     full.wait_for_state(|state| state.records.len() == 1).await;
-    let bob = join(&[], |_| {}).await;
-    let mut alice = join(&[&bob, &full], |_| {}).await;
+    let bob = NodeHarness::start().await;
+    let mut alice = NodeHarness::join(&[&bob, &full], |_| {}).await;
     alice.assert_succeeds("put color blue", "acknowledged by 1 of 2").await;
 
     let mut world = world_of(&alice).with_pane(Pane::Records).with_filter("color");

@@ -2,11 +2,7 @@
 
 use kadscope_engine::state::Peer;
 
-use super::{
-    super::*,
-    checks::draw,
-    peers::{join, world_of},
-};
+use super::{super::*, checks::draw, peers::world_of};
 use crate::common::NodeHarness;
 
 const CID: &str = "bafkreifzjut3te2nhyekklss27nh3k72ysco7y32koao5eei66wof36n5e";
@@ -25,9 +21,9 @@ fn network_view(node: &NodeHarness) -> Frame {
 
 /// Starts three nodes, of which the last provides `film`.
 async fn start_with_provider() -> [NodeHarness; 3] {
-    let alice = join(&[], |_| {}).await;
-    let bob = join(&[&alice], |_| {}).await;
-    let mut carol = join(&[&alice, &bob], |_| {}).await;
+    let alice = NodeHarness::start().await;
+    let bob = NodeHarness::join(&[&alice], |_| {}).await;
+    let mut carol = NodeHarness::join(&[&alice, &bob], |_| {}).await;
     carol.run_ok("provide film").await;
 
     let mut nodes = [alice, bob, carol];

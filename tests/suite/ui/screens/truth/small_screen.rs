@@ -1,9 +1,6 @@
 //! The main screen of one to four real nodes.
 
-use super::{
-    super::*,
-    peers::{join, world_of},
-};
+use super::{super::*, peers::world_of};
 use crate::common::NodeHarness;
 
 const TREE_TITLE: &str = "tree of the key";
@@ -14,9 +11,9 @@ fn main_screen(node: &NodeHarness) -> Frame {
 
 #[tokio::test]
 async fn three_nodes_keep_their_tree_at_120x30() {
-    let bob = join(&[], |_| {}).await;
-    let carol = join(&[&bob], |_| {}).await;
-    let mut alice = join(&[&bob, &carol], |_| {}).await;
+    let bob = NodeHarness::start().await;
+    let carol = NodeHarness::join(&[&bob], |_| {}).await;
+    let mut alice = NodeHarness::join(&[&bob, &carol], |_| {}).await;
 
     // The shape of the tree depends on the key.
     for number in 0..20 {
@@ -34,7 +31,7 @@ async fn three_nodes_keep_their_tree_at_120x30() {
     assert_eq!(queries.matches(['✓', '←']).count(), 4, "{queries}");
     assert_hides(&world_of(&alice).with_pane(Pane::Queries).screen(120, 30), TREE_TITLE);
 
-    let _dave = join(&[&alice], |_| {}).await;
+    let _dave = NodeHarness::join(&[&alice], |_| {}).await;
     alice.wait_for_table_size(3).await;
     assert_hides(&main_screen(&alice).text(), TREE_TITLE);
 }
@@ -42,7 +39,7 @@ async fn three_nodes_keep_their_tree_at_120x30() {
 #[tokio::test]
 async fn address_in_the_header_displaces_no_setting() {
     let external = vec![multiaddr("/ip4/192.168.1.7/tcp/4001")];
-    let mut node = join(&[], |config| config.external.clone_from(&external)).await;
+    let mut node = NodeHarness::start_isolated(|config| config.external.clone_from(&external)).await;
     let before = world_of(&node).draw(80, 30, &Theme::color());
     assert_shows(line_with(&before.text(), "α 3"), "192.168.1.7:4001");
     assert_hides(&before.pane_text(Pane::Peers), "192.168.1.7");
@@ -53,7 +50,7 @@ async fn address_in_the_header_displaces_no_setting() {
     assert_shows(line_with(&with_badges.text(), "α 3"), "PAUSED");
     assert_eq!(with_badges.pane_area(Pane::Peers), before.pane_area(Pane::Peers));
 
-    let custom = join(&[], |config| {
+    let custom = NodeHarness::start_isolated(|config| {
         config.external = external;
         config.protocol = "/my-class/kad/1.0.0".to_owned();
     });
@@ -64,7 +61,7 @@ async fn address_in_the_header_displaces_no_setting() {
 
 #[tokio::test]
 async fn lone_node_lists_its_records_and_explains_its_buckets() {
-    let mut node = join(&[], |_| {}).await;
+    let mut node = NodeHarness::start().await;
     node.run_err("put color blue").await;
     node.run_err("provide film").await;
     let frame = main_screen(&node);
