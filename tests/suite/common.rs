@@ -375,16 +375,16 @@ impl NodeHarness {
         result
     }
 
-    /// Runs a command, and asserts that it succeeds with a result that contains `expected`.
+    /// Runs a command, and asserts that it succeeds with the [facts](assertions::has_facts) in `expected`.
     pub(crate) async fn assert_succeeds(&mut self, line: &str, expected: &str) {
         let result = self.run_ok(line).await;
-        assert!(result.contains(expected), "expected {expected:?} in the result of `{line}`: {result}");
+        assert!(assertions::has_facts(&result, expected), "expected {expected:?} in the result of `{line}`: {result}");
     }
 
-    /// Runs a command, and asserts that it fails with a result that contains `expected`.
+    /// Runs a command, and asserts that it fails with the [facts](assertions::has_facts) in `expected`.
     pub(crate) async fn assert_fails(&mut self, line: &str, expected: &str) {
         let result = self.run_err(line).await;
-        assert!(result.contains(expected), "expected {expected:?} in the result of `{line}`: {result}");
+        assert!(assertions::has_facts(&result, expected), "expected {expected:?} in the result of `{line}`: {result}");
     }
 
     /// Parses and submits a command without waiting for its result.

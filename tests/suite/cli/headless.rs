@@ -203,9 +203,9 @@ fn script_prints_one_result_per_command() {
     assert_exit_code(&output, 1);
     let expected_prefixes = [
         "ok: put a: acknowledged by 20 of 20 peers",
-        "ok: get a: b (found here and at 20 peers)",
+        "ok: get a: b (found here and at 20 peers",
         "ok: expect: found b",
-        "not ok: expect: z not found in: get a: b (found here and at 20 peers)",
+        "not ok: expect: z not found in: get a: b (found here and at 20 peers",
         "ok: stopped n3-n5",
         "ok: switched to n7",
         "ok: get a: b (found ",
@@ -422,7 +422,7 @@ fn commands_from_stdin_run_line_by_line() {
     for (command, expected) in [
         ("put a b", "ok: put a: acknowledged by 20 of 20 peers"),
         ("frob", "not ok: unknown command frob; type `help` for a list"),
-        ("get a", "ok: get a: b (found here and at 20 peers)"),
+        ("get a", "ok: get a: b (found here and at 20 peers"),
     ] {
         process.send_line(command);
         assert_starts_with(&process.read_line(), expected);

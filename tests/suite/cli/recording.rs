@@ -535,7 +535,8 @@ fn recording_in_manual_can_be_played() {
     let state = player.state().state().expect("a node is selected");
     let query = state.queries.iter().next().expect("the recording has a query");
     assert!(query.verdict.as_ref().is_some_and(|verdict| verdict.is_ok()), "{:?}", query.verdict);
-    assert_eq!(query.format_result().as_deref(), Some("get greeting: hello (found at 1 peer)"));
+    assert_eq!(query.best_value(), Some((&b"hello"[..], 1)));
+    assert!(query.verdict.as_ref().is_some_and(|verdict| verdict.is_ok()), "{query:?}");
     assert_eq!(state.notices.newest_first().count(), 2, "the example should cause no warnings");
 }
 

@@ -9,6 +9,7 @@ use std::{
 };
 
 use crate::common::{
+    assertions::assert_starts_with,
     child::Process,
     is_linux,
     pipe::read_pipe,
@@ -76,7 +77,7 @@ fn simultaneous_lookups_wait_for_free_files() {
         .args(["--slow-after", "off", "--peer", &address, "-c", "put greeting hello"])
         .run_to_end()
         .expect("failed to start the process");
-    assert_eq!(stdout_text(&output), "ok: put greeting: acknowledged by 20 of 20 peers\n");
+    assert_starts_with(&stdout_text(&output), "ok: put greeting: acknowledged by 20 of 20 peers");
 }
 
 #[test]

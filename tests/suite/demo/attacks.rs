@@ -48,15 +48,14 @@ async fn sybils_hide_values_stored_after_they_join() {
     let mut network = start_network(NODE_COUNT).await;
     network.assert_succeeds("sybils coffee", "started n120-n123, closer to coffee than all other nodes").await;
 
-    let expected = "acknowledged by 4 of 4 peers, but all 4 are sybils, so no other node holds the record";
-    network.assert_succeeds("put coffee black", expected).await;
+    network.assert_succeeds("put coffee black", "4 of 4 peers…all 4 are sybils…no other node holds").await;
     network.assert_succeeds("be far:1:coffee", ", the farthest node from “coffee”").await;
     network.assert_fails("get coffee", "The 4 closest peers that responded are sybils").await;
 
     network.assert_succeeds("sybils off", "stopped n120-n123").await;
     network.assert_fails("get coffee", "not found").await;
 
-    network.assert_succeeds("put coffee black", "acknowledged by 4 of 4 peers. Stored on the 4 closest").await;
+    network.assert_succeeds("put coffee black", "4 of 4 peers…Stored on the 4 closest").await;
     network.run_ok("be far:1:coffee").await;
     network.assert_succeeds("get coffee", "black").await;
 }

@@ -13,16 +13,17 @@ fn value_put_while_alone_outlives_its_publisher() {
     let result = first.run("PUT foo bar");
     assert!(result.starts_with("put foo: kept here only. "), "{result}");
     assert!(result.ends_with("The value will be sent as soon as a server is reachable"), "{result}");
-    first.expect("GET foo", "get foo: bar (found here)");
+    first.expect("GET foo", "get foo: bar (found here");
 
     let mut second = Laptop::start(&lan, 2, &[]);
-    first.wait_for_line("put foo: acknowledged by 1 of 1 peer. The value was queued until a server became reachable");
+    let sent = first.wait_for_line("put foo: acknowledged by 1 of 1 peer");
+    assert!(sent.to_string().contains("was queued until"), "{sent}");
     second.wait_for_all(&[r#""event":"identified""#, r#""event":"record_stored""#]);
     first.expect("PUT_PROVIDER film", "provide film: told 1 peer");
     second.wait_for("provider_added");
     second.expect("GET_PROVIDERS film", "providers film: 1 peer (");
 
-    first.expect("GET foo", "get foo: bar (found here and at 1 peer)");
+    first.expect("GET foo", "get foo: bar (found here and at 1 peer");
     drop(first);
     second.wait_for("dial_failed");
     second.expect("GET foo", "get foo: bar (found here, stored by ");

@@ -53,7 +53,7 @@ fn assert_three_nodes_share_values(lan: &Lan, options: &[&str]) {
     first.run("PUT foo bar", "acknowledged by 2 of 2 peers");
     first.run("PUT_PROVIDER film", "told 2 peers");
     for other in others {
-        other.run("GET foo", "get foo: bar (found here and at 2 peers)");
+        other.run("GET foo", "get foo: bar (found here and at 2 peers");
         other.run("GET_PROVIDERS film", "providers film: 1 peer");
     }
 }
@@ -168,7 +168,7 @@ fn terminals_meet_behind_a_firewall_and_notice_its_removal() {
     wait_for_peers(&terminals);
     terminals[0].run("PUT foo bar", "acknowledged by 1 of 1 peer");
     terminals[0].run("PUT_PROVIDER film", "told 1 peer");
-    terminals[1].run("GET foo", "get foo: bar (found here and at 1 peer)");
+    terminals[1].run("GET foo", "get foo: bar (found here and at 1 peer");
     terminals[1].run("GET_PROVIDERS film", "providers film: 1 peer");
     terminals[1].run("mdns", "127.0.0.1/8");
     for terminal in &terminals {

@@ -62,7 +62,7 @@ fn peers_with_an_address_of_this_machine_are_reached() {
     client.wait_for("3 peers found, 3 reached. ");
     client.wait_for("acknowledged by 3 of 3 peers");
     client.wait_for("held by 3 of the 3 closest");
-    client.wait_for("hello (found here and at 3 peers)");
+    client.wait_for("hello (found here and at 3 peers");
 }
 
 #[test]
@@ -79,7 +79,7 @@ fn peer_found_by_mdns_is_named_when_it_takes_part() {
     let output = command.run_to_end().expect("failed to run kadscope");
     let stdout = String::from_utf8(output.stdout).expect("stdout is UTF-8");
     let stderr = String::from_utf8(output.stderr).expect("stderr is UTF-8");
-    assert!(stdout.contains("hello (found here and at 1 peer)"), "{stdout}");
+    assert!(stdout.contains("hello (found here and at 1 peer"), "{stdout}");
     assert_eq!(stderr.matches("is responding to queries").count(), 1, "{stderr}");
     let short_id = &id[id.len() - 6..];
     for expected in [short_id, "10.99.0.2", "--no-mdns"] {

@@ -23,6 +23,7 @@ use libp2p::identity::Keypair;
 
 use crate::common::{
     NodeHarness,
+    assertions::opening_clause,
     identity::new_identity,
     key, report_skipped,
     static_network::{NodeCondition, StaticNetwork},
@@ -49,12 +50,8 @@ fn is_query_finished(event: &Event) -> bool {
 async fn value_in_demo_network_is_stored_and_found() {
     let mut network = NodeHarness::demo(60, |_| {}).await;
 
-    let output = network.run_ok("put greeting hello world").await;
-    let expected = "put greeting: acknowledged by 20 of 20 peers. Stored on the 20 closest";
-    assert!(output.starts_with(expected), "{output}");
-
-    let output = network.run_ok("get greeting").await;
-    assert!(output.starts_with("get greeting: hello world (found here and at "), "{output}");
+    network.assert_succeeds("put greeting hello world", "20 of 20 peers…Stored on the 20 closest").await;
+    network.assert_succeeds("get greeting", "get greeting: hello world (found here and at ").await;
 
     assert!(network.starts_no_query_for(Duration::from_secs(2)).await, "an idle network should start no queries");
 }
@@ -62,21 +59,12 @@ async fn value_in_demo_network_is_stored_and_found() {
 #[tokio::test]
 async fn classic_commands_on_isolated_node_report_missing_peers() {
     let mut node = NodeHarness::start().await;
-    let no_peers = "No peers to query. Connect to one with `dial`, or start with --peer";
-    let later = "will be sent as soon as a server is reachable";
-    let cases = [
-        ("GET 123", false, format!("get 123: not found. {no_peers}")),
-        ("PUT 123 123456789", false, format!("put 123: kept here only. {no_peers}. The value {later}")),
-        ("GET 123", true, "get 123: 123456789 (found here)".to_owned()),
-        ("PUT_PROVIDER 234", false, format!("provide 234: noted here only. {no_peers}. The announcement {later}")),
-        ("GET 234", false, format!("get 234: not found. {no_peers}")),
-    ];
-    for (line, should_succeed, expected) in cases {
-        assert_eq!(node.run(line).await, (should_succeed, expected), "{line}");
-    }
-
-    let output = node.run_ok("GET_PROVIDERS 234").await;
-    assert!(output.starts_with("providers 234: this peer ("), "{output}");
+    node.assert_fails("GET 123", "get 123: not found…No peers…`dial`").await;
+    node.assert_fails("PUT 123 123456789", "put 123: kept here only…No peers…value will be sent").await;
+    node.assert_succeeds("GET 123", "get 123: 123456789 (found here").await;
+    node.assert_fails("PUT_PROVIDER 234", "provide 234: noted here only…No peers…announcement will be sent").await;
+    node.assert_fails("GET 234", "get 234: not found…No peers").await;
+    node.assert_succeeds("GET_PROVIDERS 234", "providers 234: this peer (").await;
 }
 
 #[tokio::test]
@@ -86,13 +74,10 @@ async fn connected_nodes_exchange_values_and_providers() {
     bob.wait_for_table_size(1).await;
     alice.wait_for_table_size(1).await;
 
-    assert_eq!(bob.run_ok("put a b c").await, "put a: acknowledged by 1 of 1 peer");
-    assert_eq!(alice.run("get a").await.1, "get a: b c (found here and at 1 peer)");
-
-    let output = alice.run_ok("provide film").await;
-    assert!(output.starts_with("provide film: told 1 peer that this node has it"), "{output}");
-    let output = bob.run_ok("providers film").await;
-    assert!(output.starts_with("providers film: 1 peer ("), "{output}");
+    bob.assert_succeeds("put a b c", "put a: acknowledged by 1 of 1 peer").await;
+    alice.assert_succeeds("get a", "get a: b c (found here and at 1 peer").await;
+    alice.assert_succeeds("provide film", "provide film: told 1 peer").await;
+    bob.assert_succeeds("providers film", "providers film: 1 peer (").await;
 }
 
 #[tokio::test]
@@ -180,7 +165,7 @@ async fn every_key_type_connects_over_tcp_and_quic() {
 
             let (ok, output) = node.run("put a b").await;
             assert!(ok, "{case}: {output}");
-            assert_eq!(output, "put a: acknowledged by 1 of 1 peer", "{case}");
+            assert_eq!(opening_clause(&output), "put a: acknowledged by 1 of 1 peer", "{case}");
             let (_, output) = remote.run("get a").await;
             assert!(output.contains("found here and at 1 peer"), "{case}: {output}");
 

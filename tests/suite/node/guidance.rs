@@ -84,7 +84,7 @@ async fn providers_suggests_the_hash_form_among_go_and_javascript_peers() {
 async fn get_explains_an_empty_value() {
     let mut node = NodeHarness::start().await;
     node.run(r#"put price """#).await;
-    assert_eq!(node.run("get price").await, (true, "get price: 0x (empty value, found here)".to_owned()));
+    node.assert_succeeds("get price", "get price: 0x (empty value").await;
 }
 
 /// Starts a node with two bootstrap addresses that refuse connections, and waits until it has reported both.

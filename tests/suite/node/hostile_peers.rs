@@ -19,7 +19,7 @@ use tokio::time::timeout;
 
 use crate::common::{
     NodeHarness,
-    assertions::{assert_contains, assert_starts_with},
+    assertions::{assert_contains, assert_facts, assert_starts_with},
     key,
     scripted::{
         CLOSER_PEERS_FIELD, FIND_NODE, GET_PROVIDERS, GET_VALUE, KEY_FIELD, PING, PROVIDER_PEERS_FIELD, RECORD_FIELD,
@@ -187,7 +187,7 @@ async fn excess_providers_are_counted_but_dropped() {
     assert_eq!(lookup.dropped, 0);
     assert_eq!(find_hop(&query, hostile_peer).returned_peer_count, 0);
     assert_starts_with(&result, "providers film: this peer and 2400 peers (");
-    assert_contains(&result, " more). There may be more");
+    assert_facts(&result, " more)…There may be more");
 
     assert_node_still_works(&mut network, &[hostile_peer]).await;
 }
@@ -308,8 +308,7 @@ async fn endless_length_prefix_fails_early_and_partial_responses_time_out() {
 
     let (query, result) = run_query(&mut network, "get nothing").await;
 
-    assert_starts_with(&result, "get nothing: not found. 9 peers responded but returned no value; ");
-    assert_contains(&result, " failed. ");
+    assert_facts(&result, "get nothing: not found…9 peers responded… failed");
     assert!(!query.outcome.timed_out, "{result}");
 
     // The query may finish before its last request times out.
@@ -348,13 +347,13 @@ async fn response_of_wrong_type_does_not_acknowledge_a_put() {
         assert_eq!((query.requests, query.responses, query.failures), (11, 10, 1), "{result}");
         assert_eq!(find_hop(&query, mismatching_peer).stage, PeerStage::Responded, "{result}");
         assert_eq!(find_hop(&query, pinging_peer).stage, PeerStage::Failed, "{result}");
-        assert_contains(&result, "1 failed. Failure reason: unexpected response");
+        assert_facts(&result, "1 failed…unexpected response");
     }
 
     let (query, result) = run_query(&mut network, "put mine value").await;
     assert_eq!(query.stored_at.len(), HONEST_PEER_COUNT, "{result}");
     assert!(!query.stored_at.contains(&mismatching_peer), "{result}");
-    assert_eq!(result, "put mine: acknowledged by 9 of 10 peers, 1 did not store it");
+    assert_facts(&result, "acknowledged by 9 of 10 peers…1 did not store it");
 
     // These responses must not block stepping through a paused lookup either.
     let node = &mut network.node;

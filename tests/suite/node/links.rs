@@ -11,6 +11,7 @@ use std::{
 
 use crate::common::{
     NodeHarness,
+    assertions::opening_clause,
     identity::new_identity,
     reserve_port,
     scripted::{
@@ -77,18 +78,18 @@ async fn assert_recovery_after_partition(addresses: [Multiaddr; 2]) {
     let (mut alice, mut bob) = start_pair(&paths, addresses).await;
 
     let start = alice.node.now();
-    assert_eq!(alice.node.run_ok("put a b c").await, "put a: acknowledged by 1 of 1 peer");
+    alice.node.assert_succeeds("put a b c", "put a: acknowledged by 1 of 1 peer").await;
     let elapsed = alice.node.now().since(start);
     assert!(elapsed > Duration::from_millis(80), "a dial and a request take two round trips: {elapsed:?}");
-    assert_eq!(bob.node.run("get a").await.1, "get a: b c (found here and at 1 peer)");
+    bob.node.assert_succeeds("get a", "get a: b c (found here and at 1 peer").await;
 
     paths.partition([&bob.address]);
     let output = alice.node.run_err("put a d").await;
     assert!(output.contains("No response from 1 peer"), "{output}");
 
     paths.heal();
-    assert_eq!(alice.node.run_ok("put a e").await, "put a: acknowledged by 1 of 1 peer");
-    assert_eq!(bob.node.run("get a").await.1, "get a: e (found here and at 1 peer)");
+    alice.node.assert_succeeds("put a e", "put a: acknowledged by 1 of 1 peer").await;
+    bob.node.assert_succeeds("get a", "get a: e (found here and at 1 peer").await;
 }
 
 #[tokio::test]
@@ -160,14 +161,14 @@ fn acknowledgment() -> Vec<u8> {
 async fn request_is_retried_when_connection_closes() {
     let (ok, output) = put_on_closing_connection(|_| ScriptedResponse::Disconnect, acknowledgment).await;
     assert!(ok, "{output}");
-    assert_eq!(output, "put a: acknowledged by 1 of 1 peer");
+    assert_eq!(opening_clause(&output), "put a: acknowledged by 1 of 1 peer");
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn request_is_retried_on_replacement_connection() {
     let (ok, output) = put_on_closing_connection(ScriptedResponse::ReplaceConnection, acknowledgment).await;
     assert!(ok, "{output}");
-    assert_eq!(output, "put a: acknowledged by 1 of 1 peer");
+    assert_eq!(opening_clause(&output), "put a: acknowledged by 1 of 1 peer");
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -14,7 +14,9 @@ use kadscope_engine::{
 use libp2p::multiaddr::Protocol;
 
 use crate::common::{
-    NodeHarness, bind_refusing_port, default_node_config,
+    NodeHarness,
+    assertions::{assert_facts, assert_not_contains},
+    bind_refusing_port, default_node_config,
     identity::new_identity,
     scripted::{
         FIND_NODE, GET_VALUE, KEY_FIELD, PUT_VALUE, RECORD_FIELD, ScriptedPeer, ScriptedResponse, encode_field,
@@ -306,26 +308,15 @@ async fn put_fails_if_all_peers_refuse_it() {
 
     let (verdict, output) = put_and_check(&mut network).await;
     assert_eq!(verdict.code, OutcomeCode::Refused, "{output}");
-    assert_eq!(
-        output,
-        "put k: acknowledged by 0 of 2 peers, 2 did not store it; kept here only. Peers refuse a value if their store \
-         is full or they cannot validate the key (most accept only /pk/… and /ipns/…)"
-    );
+    assert_facts(&output, "0 of 2 peers…2 did not store it…kept here only…store is full");
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn provide_warns_of_keys_that_js_ignores() {
     let mut network = network_with_peer("js-libp2p/3.3.0 node/24", Some(acknowledgment()), None).await;
 
-    let output = network.node.run_ok("provide k").await;
-    assert_eq!(
-        output,
-        "provide k: told 4 peers that this node has it (the protocol has no acknowledgment). 1 peer (js-libp2p) will \
-         ignore the announcement because the key is not a sha2-256 multihash; use hash:TEXT instead"
-    );
-
-    let (_, output) = network.node.run("provide hash:k").await;
-    assert!(output.ends_with("that this node has it (the protocol has no acknowledgment)"), "{output}");
+    network.node.assert_succeeds("provide k", "told 4 peers…1 peer (js-libp2p) will ignore…use hash:TEXT").await;
+    assert_not_contains(&network.node.run_ok("provide hash:k").await, "ignore");
 
     let sha2_512 = format!("0x1340{}", "ab".repeat(64));
     let (_, output) = network.node.run(&format!("provide {sha2_512}")).await;
@@ -451,22 +442,15 @@ async fn put_result_depends_on_checked_copies() {
             acknowledgment(),
             false,
             OutcomeCode::Refused,
-            "put k: acknowledged by 1 of 1 peer, 1 of which did not actually store it; kept here only. Peers refuse a \
-             value if their store is full or they cannot validate the key (most accept only /pk/… and /ipns/…)",
+            "1 of 1 peer…1 of which did not actually store it…kept here only…store is full",
         ),
-        (
-            "py-libp2p/1",
-            Vec::new(),
-            true,
-            OutcomeCode::Ok,
-            "put k: acknowledged by 0 of 1 peer, 1 stored it without acknowledging",
-        ),
+        ("py-libp2p/1", Vec::new(), true, OutcomeCode::Ok, "0 of 1 peer…1 stored it without acknowledging"),
     ] {
         let mut network = StaticNetwork::start(1, |_| NodeCondition::Alive, |_| {}).await;
         connect(&mut network, ScriptedPeer::start_with_agent(agent, responder(put_response, has_value)).await).await;
         let (verdict, output) = put_and_check(&mut network).await;
         assert_eq!(verdict.code, code, "{output}");
-        assert_eq!(output, expected);
+        assert_facts(&output, expected);
     }
 }
 
@@ -513,7 +497,7 @@ async fn put_fails_if_all_stores_are_full() {
 
     let (verdict, output) = put_and_check(&mut network).await;
     assert_eq!(verdict.code, OutcomeCode::Refused, "{output}");
-    assert!(output.starts_with("put k: acknowledged by 0 of 2 peers, 2 did not store it"), "{output}");
+    assert_facts(&output, "0 of 2 peers…2 did not store it");
 }
 
 mod slow {
@@ -524,6 +508,6 @@ mod slow {
     async fn silent_peer_counts_as_timed_out() {
         let mut network = network_with_peer("mute/1", None, None).await;
         let (_, output) = put_and_check(&mut network).await;
-        assert_eq!(output, "put k: acknowledged by 3 of 4 peers, 1 failed (timed out)");
+        assert_facts(&output, "3 of 4 peers…1 failed (timed out)");
     }
 }

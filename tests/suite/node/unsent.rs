@@ -11,13 +11,13 @@ use kadscope_engine::{
 };
 use parking_lot::Mutex;
 
-use crate::common::{NodeHarness, identity::new_identity, key};
+use crate::common::{NodeHarness, assertions::has_facts, identity::new_identity, key};
 
 const WILL_BE_SENT: &str = "will be sent as soon as a server is reachable";
 const IPNS_NAME: &str = "/ipns/12D3KooWGt4zYgAjoaUHUWadfBqCtYn4bmqvBzGpMxxhGzXmJKEu";
 
 async fn wait_for_notice(node: &mut NodeHarness, text: &str) {
-    node.wait_for_state(|state| state.notices.newest_first().any(|notice| notice.kind.text().contains(text))).await;
+    node.wait_for_state(|state| state.notices.newest_first().any(|notice| has_facts(&notice.kind.text(), text))).await;
 }
 
 fn count_unsent_records(state: &State) -> usize {
@@ -33,7 +33,7 @@ async fn value_and_announcement_are_sent_to_the_first_server() {
     assert_eq!(count_unsent_records(&node.state), 2);
 
     let mut server = NodeHarness::join(&[&node], |_| {}).await;
-    wait_for_notice(&mut node, "put foo: acknowledged by 1 of 1 peer. The value was queued until").await;
+    wait_for_notice(&mut node, "put foo: acknowledged by 1 of 1 peer…was queued until").await;
     wait_for_notice(&mut node, "The announcement was queued until").await;
     assert_eq!(count_unsent_records(&node.state), 0);
 
@@ -108,7 +108,7 @@ async fn rejected_value_is_sent_to_the_next_server_only() {
         assert_eq!(node.state.unsent_records.len(), 1);
 
         let _server = NodeHarness::join(&[&node], |_| {}).await;
-        wait_for_notice(&mut node, "acknowledged by 1 of 1 peer. The value was queued until").await;
+        wait_for_notice(&mut node, "acknowledged by 1 of 1 peer…was queued until").await;
         assert_eq!(node.state.unsent_records.len(), 0);
         assert_eq!(count_refusals(&mut full_server).await, 1);
     }

@@ -268,7 +268,7 @@ async fn queued_put_that_has_been_overtaken_says_so() {
 
     offline.connect(&mut server).await;
     wait_for_notice(&mut offline, "a later put has overtaken it").await;
-    offline.assert_succeeds("get room", "get room: new (found here and at 1 peer)").await;
+    offline.assert_succeeds("get room", "get room: new (found here and at 1 peer").await;
     assert!(offline.state.unsent_records.is_empty());
 }
 

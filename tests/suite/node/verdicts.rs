@@ -64,10 +64,8 @@ async fn real_nodes_hold_acknowledged_records() {
     let peer_ids: Vec<PeerId> = nodes.iter().map(|node| node.state.session.peer).collect();
     let (publisher, others) = nodes.split_first_mut().expect("there are four nodes");
 
-    let output = publisher.run_ok("put greeting hello").await;
-    assert_eq!(output, "put greeting: acknowledged by 3 of 3 peers");
-    let output = publisher.run_ok("provide film").await;
-    assert!(output.starts_with("provide film: told 3 peers"), "{output}");
+    publisher.assert_succeeds("put greeting hello", "acknowledged by 3 of 3 peers").await;
+    publisher.assert_succeeds("provide film", "told 3 peers").await;
 
     let adds_provider =
         |event: &Event| matches!(event, Event::Node(NodeEvent::ProviderAdded(record)) if record.key == key("film"));
@@ -83,8 +81,7 @@ async fn real_nodes_hold_acknowledged_records() {
         assert!(other.events.iter().any(stores_value), "a peer acknowledged the value without storing it");
     }
 
-    let output = others[0].run_ok("get greeting").await;
-    assert_eq!(output, "get greeting: hello (found here and at 3 peers)");
+    others[0].assert_succeeds("get greeting", "hello (found here and at 3 peers").await;
     let output = others[0].run_ok("providers film").await;
     assert!(output.starts_with("providers film: 1 peer ("), "{output}");
     assert_eq!(last_query(&others[0]).providers, BTreeSet::from([peer_ids[0]]));

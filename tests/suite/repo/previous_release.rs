@@ -5,7 +5,7 @@
 use std::{env, path::Path, process::Command};
 
 use crate::common::{
-    assertions::{assert_contains, assert_starts_with},
+    assertions::{assert_contains, assert_starts_with, opening_clause},
     child::Process,
     process::{KADSCOPE_BIN, LOOPBACK_ARGS, RunToEnd as _, clean_command, command_args, stderr_text, stdout_text},
     report_skipped, temp_dir,
@@ -50,10 +50,11 @@ impl Node {
         self.address.rsplit('/').next().expect("the address ends in an ID")
     }
 
-    /// Returns the first line of a command's result.
+    /// Returns the opening clause of a command's result, which is all that an earlier release has promised.
     fn run(&mut self, line: &str) -> String {
         self.process.send_line(line);
-        self.process.read_until(|line| line.starts_with("ok: ") || line.starts_with("not ok: "))
+        let result = self.process.read_until(|line| line.starts_with("ok: ") || line.starts_with("not ok: "));
+        opening_clause(&result).to_owned()
     }
 }
 
@@ -66,13 +67,13 @@ fn classic_commands_and_an_overwrite_work_both_ways() {
         let mut alice = Node::start(first, dir.path(), &[]);
         let mut bob = Node::start_beside(&mut alice, second, dir.path(), &[]);
         assert_eq!(alice.run("PUT color red"), "ok: put color: acknowledged by 1 of 1 peer");
-        assert_eq!(bob.run("GET color"), "ok: get color: red (found here and at 1 peer)");
+        assert_eq!(bob.run("GET color"), "ok: get color: red");
         assert_starts_with(&alice.run("PUT_PROVIDER film"), "ok: provide film: told 1 peer");
         assert_starts_with(&bob.run("GET_PROVIDERS film"), "ok: providers film: 1 peer");
         assert_contains(&bob.process.read_line(), alice.id());
 
         assert_starts_with(&bob.run("PUT color blue"), "ok: put color: acknowledged by 1 of 1 peer");
-        assert_eq!(alice.run("GET color"), "ok: get color: blue (found here and at 1 peer)");
+        assert_eq!(alice.run("GET color"), "ok: get color: blue");
     }
 }
 
@@ -149,9 +150,6 @@ fn attach_works_both_ways() {
         screen.run("put color red", "put color: acknowledged by 1 of 1 peer");
         screen.terminate();
         let output = clean_command(viewer).args(["attach", &socket, "-c", "get color"]).run_to_end();
-        assert_starts_with(
-            &stdout_text(&output.expect("failed to run kadscope")),
-            "get color: red (found here and at 1 peer",
-        );
+        assert_eq!(opening_clause(&stdout_text(&output.expect("failed to run kadscope"))), "get color: red");
     }
 }

@@ -454,7 +454,7 @@ fn js_libp2p_adapter_reports_correct_counts() {
 
     assert_eq!((get.requests, get.responses, get.failures), (4, 3, 1));
     let get_result = get.format_result().expect("the get did not finish");
-    assert!(get_result.contains("hello (found here and at 2 peers)"), "{get_result}");
+    assert!(get_result.contains("hello (found here and at 2 peers"), "{get_result}");
 
     assert_eq!((correcting_get.requests, correcting_get.responses, correcting_get.failures), (5, 4, 1));
     assert_eq!(correcting_get.values.len(), 2, "{:?}", correcting_get.format_result());

@@ -196,7 +196,7 @@ fn demo_node_is_named_after_the_opening_clause() {
         result_lines(&run_kadscope(&["--demo=20", "--seed=7"], &["ping n3", "provide a", "be n5", "providers a"]));
     assert_starts_with(&lines[0], "ok: LVFCZ8: connected in ");
     assert_ends_with(&lines[0], " (LVFCZ8 is n3)");
-    assert_starts_with(&lines[3], "ok: providers a: 1 peer (mec1gr). ");
+    assert_starts_with(&lines[3], "ok: providers a: 1 peer (mec1gr)");
     assert_ends_with(&lines[3], " (mec1gr is n0)");
 }
 

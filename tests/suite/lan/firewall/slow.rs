@@ -23,7 +23,7 @@ fn firewalled_peer_found_by_mdns_is_usable_after_three_idle_minutes() {
     open.wait_for("identified");
     idle_for_three_minutes(&mut open);
     open.expect("put foo bar", "acknowledged by 1 of 1 peer");
-    firewalled.expect("get foo", "bar (found here and at 1 peer)");
+    firewalled.expect("get foo", "bar (found here and at 1 peer");
 }
 
 /// This is the situation in WSL. The open node has no reason to keep the connection, and closes it after two minutes.

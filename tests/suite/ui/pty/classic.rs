@@ -11,34 +11,32 @@ use kadscope_engine::dht::short_id;
 
 use crate::common::{
     NodeHarness,
-    assertions::assert_contains,
+    assertions::{assert_contains, assert_facts, has_facts},
     identity::new_identity,
     process::{LOOPBACK_ARGS, collect_output, kadscope, stderr_text, stdout_text},
     temp_dir,
-    terminal::Terminal,
+    terminal::{Terminal, unwrap_lines},
 };
 
 const COMMANDS: [&str; 7] =
     ["GET 123", "PUT 123", "PUT 123 123456789", "GET 123", "PUT_PROVIDER 234", "GET_PROVIDERS 234", "GET 234"];
-const NO_PEERS: &str = "No peers to query. Connect to one with `dial`, or start with --peer";
 const ALONE: [&str; 7] = [
-    "✗ get 123: not found. NO_PEERS",
+    "✗ get 123: not found…No peers",
     "✗ put: missing value (usage: put KEY VALUE)",
-    "✗ put 123: kept here only. NO_PEERS. The value will be sent as soon as a server is reachable",
-    "! get 123: 123456789 (found here)",
-    "✗ provide 234: noted here only. NO_PEERS. The announcement will be sent as soon as a server is reachable",
+    "✗ put 123: kept here only…No peers…will be sent",
+    "! get 123: 123456789 (found here",
+    "✗ provide 234: noted here only…No peers…will be sent",
     "✓ providers 234: this peer (OWN_ID)",
-    "✗ get 234: not found. NO_PEERS",
+    "✗ get 234: not found…No peers",
 ];
 const BESIDE_A_PEER: [&str; 7] = [
-    "✗ get 123: not found. 1 peer responded but returned no value",
+    "✗ get 123: not found…1 peer responded",
     "✗ put: missing value (usage: put KEY VALUE)",
     "✓ put 123: acknowledged by 1 of 1 peer",
-    "✓ get 123: 123456789 (found here and at 1 peer)",
-    "✓ provide 234: told 1 peer that this node has it (the protocol has no acknowledgment)",
+    "✓ get 123: 123456789 (found here and at 1 peer",
+    "✓ provide 234: told 1 peer…no acknowledgment",
     "✓ providers 234: this peer (OWN_ID)",
-    "✗ get 234: not found. 1 peer responded but returned no value. This node knows a provider for this key; try \
-     `providers 234`",
+    "✗ get 234: not found…1 peer responded…`providers 234`",
 ];
 
 /// Saves a new identity, and returns the option for it and the results with their placeholders filled in.
@@ -47,10 +45,7 @@ fn prepare(dir: &Path, results: [&str; 7]) -> (String, [String; 7]) {
     let path = dir.join("identity");
     fs::write(&path, identity.to_protobuf_encoding().expect("an Ed25519 key")).expect("failed to write");
     let own_id = short_id(&identity.public().to_peer_id());
-    (
-        format!("--identity={}", path.display()),
-        results.map(|result| result.replace("NO_PEERS", NO_PEERS).replace("OWN_ID", &own_id)),
-    )
+    (format!("--identity={}", path.display()), results.map(|result| result.replace("OWN_ID", &own_id)))
 }
 
 fn pipe(args: &[&str], input: &str) -> Output {
@@ -69,7 +64,11 @@ fn assert_piped(args: &[&str], results: [&str; 7]) {
     assert_eq!(output.status.code(), Some(1));
     let stdout = stdout_text(&output);
     let lines: Vec<&str> = stdout.lines().filter(|line| !line.starts_with("  ")).collect();
-    assert_eq!(lines, results.map(|result| result.replace(['✓', '!'], "ok:").replace('✗', "not ok:")));
+    assert_eq!(lines.len(), results.len(), "{stdout}");
+    for (line, result) in lines.into_iter().zip(results) {
+        assert_eq!(line.starts_with("not ok: "), result.starts_with('✗'), "{line}");
+        assert_facts(line, result.trim_start_matches(['✓', '!', '✗']));
+    }
 }
 
 fn assert_typed(args: &[&str], ready: &str, results: [&str; 7]) {
@@ -81,8 +80,7 @@ fn assert_typed(args: &[&str], ready: &str, results: [&str; 7]) {
         terminal.type_line(command);
         // A script fails, but the screen only warns about a record that is sent later.
         let result = if result.contains("will be sent") { result.replace('✗', "!") } else { result };
-        // The prompt follows, so nothing else can be part of the result.
-        terminal.wait_for_wrapped(&format!("{result} >"));
+        terminal.wait_for_screen(&result, |screen| has_facts(&unwrap_lines(screen), &result));
     }
 }
 

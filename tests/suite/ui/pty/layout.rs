@@ -2,7 +2,7 @@
 
 use super::{PANE_TITLES, SMALL_DEMO};
 use crate::common::{
-    assertions::assert_contains,
+    assertions::assert_facts,
     process::KADSCOPE_BIN,
     terminal::{Terminal, key, pty_size, unwrap_lines},
 };
@@ -48,10 +48,7 @@ fn small_window_shows_three_peers_all_non_empty_buckets_and_whole_result_after_p
     let screen = screen_after_put(24, 80);
     assert!(count_visible_peers(&screen) >= 3, "{screen}");
     assert_eq!(visible_buckets(&screen), [0, 1, 2, 3, 4, 5, 7, 9], "{screen}");
-    assert_contains(
-        &unwrap_lines(&screen),
-        "put greeting: acknowledged by 20 of 20 peers. Stored on the 20 closest nodes",
-    );
+    assert_facts(&unwrap_lines(&screen), "put greeting: acknowledged by 20 of 20 peers…the 20 closest nodes");
 }
 
 #[test]

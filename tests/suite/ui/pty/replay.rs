@@ -11,7 +11,7 @@ use crate::common::{
     terminal::{MouseButton, Position, Terminal, key},
 };
 
-const GET_RESULT: &str = "get a: b (found here and at 11 peers)";
+const GET_RESULT: &str = "get a: b (found here and at 11 peers";
 
 /// The position that the playback bar shows, as in `event 3 of 120`.
 #[derive(Clone, Copy)]

@@ -234,7 +234,7 @@ fn get_typed_during_tour_waits_for_put_of_same_key() {
     session.run("", "put greeting hello   (press Enter to run it");
     session.type_keys("put greeting hello\rget greeting\r");
     session.type_keys(key::F5);
-    session.wait_for("get greeting: hello (found here and at 20 peers)");
+    session.wait_for("get greeting: hello (found here and at 20 peers");
     session.quit();
 }
 
@@ -331,7 +331,7 @@ fn typing_the_suggested_put_advances_the_tour() {
 fn tour_can_be_played_after_the_commands_of_the_readme() {
     let mut session = start_tour("200", "43");
     session.type_keys("put color blue\rbe far:1\rget color\r");
-    session.wait_for("get color: blue (found at 4 peers)");
+    session.wait_for("get color: blue (found at 4 peers");
     session.run("", "n0>  press Enter to continue");
     session.wait_for("◂ your hash");
     assert_eq!(play_tour(session, |_, _| {}).captions, CAPTIONS);

@@ -17,7 +17,7 @@ async fn pane_omits_the_count_of_copies_if_only_the_publisher_was_missed() {
     demo.assert_succeeds("get color", "Live copies: 5 other nodes").await;
     demo.assert_succeeds("providers color", "Live provider records").await;
     let screen = world_of(&demo).screen(200, 55);
-    assert_shows(&screen, "(found at 4 peers)");
+    assert_shows(&screen, "(found at 4 peers");
     assert_hides(&screen, "Live ");
 }
 
