@@ -16,6 +16,11 @@ pub const GREETING_DELAY: Duration = Duration::from_secs(3);
 pub const MDNS_QUERY_INTERVALS: Range<Duration> = Duration::from_secs(15)..Duration::from_secs(30);
 /// How long kad waits for a peer before it continues without it (`ClosestPeersIterConfig::peer_timeout`).
 pub const PEER_TIMEOUT: Duration = Duration::from_secs(10);
+/// The timeout for each phase of a query, which is the same as kad's default.
+pub const PHASE_TIMEOUT: Duration = Duration::from_secs(60);
+/// The timeout for all phases together, chosen so that no query takes more than 90 seconds even on a slow machine.
+/// Announcements that need a redial are bounded by the dial timeout instead.
+pub const TOTAL_TIMEOUT: Duration = Duration::from_secs(80);
 /// How long a step of a paused query waits for the responses to the previous step. Without this limit, an unresponsive
 /// peer would delay it by ten seconds.
 pub const STEP_TIMEOUT: Duration = Duration::from_secs(3);

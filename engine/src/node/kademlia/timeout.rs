@@ -5,13 +5,11 @@ use std::{task::Context, time::Duration};
 use tokio::time::Instant;
 
 use super::{Kademlia, RunningQuery};
-use crate::node::timing::delaying_interval;
+use crate::{
+    dht::{PHASE_TIMEOUT, TOTAL_TIMEOUT},
+    node::timing::delaying_interval,
+};
 
-/// The timeout for each phase of a query, which is the same as kad's default.
-const PHASE_TIMEOUT: Duration = Duration::from_secs(60);
-/// The timeout for all phases together, chosen so that no query takes more than 90 seconds even on a slow machine.
-/// Announcements that need a redial are bounded by the dial timeout instead.
-const TOTAL_TIMEOUT: Duration = Duration::from_secs(80);
 /// How often timeouts are checked while a query is running. The tick also wakes kad, so that it notices peers that
 /// never respond.
 const TIMEOUT_CHECK_INTERVAL: Duration = Duration::from_secs(1);

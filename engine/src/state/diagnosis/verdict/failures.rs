@@ -192,7 +192,7 @@ pub(super) fn explain_no_response(query: &Query, state: &State) -> Explanation {
     }
     let mut details = failures.cause_suffix();
     if query.outcome.timed_out {
-        details.push_str(timeout_suffix(query));
+        details.push_str(&timeout_suffix(query));
     } else if let Some(advice) = no_response_advice(query, state, &failures) {
         let _ = write!(details, ". {advice}");
     }

@@ -3,7 +3,10 @@
 use std::collections::BTreeSet;
 
 use crate::{
-    dht::{AddressScope, ChangeCause, Failure, LAN_PROTOCOL, PROTOCOL, Timestamp, sanitize_message},
+    dht::{
+        AddressScope, ChangeCause, Failure, LAN_PROTOCOL, PHASE_TIMEOUT, PROTOCOL, TOTAL_TIMEOUT, Timestamp,
+        sanitize_message,
+    },
     event::{CLOSED_HANDSHAKE_HINT, Warning},
     format::{format_peer_count, inflect, lowercase_first},
     state::{Peer, PeerStatus, Query, State, notices::NoticeKind},
@@ -261,12 +264,13 @@ fn options_to_join(protocol: &str) -> String {
 }
 
 /// Returns a sentence to append if the query timed out, and an empty string otherwise.
-pub(super) fn timeout_suffix(query: &Query) -> &'static str {
+pub(super) fn timeout_suffix(query: &Query) -> String {
+    let [phase, total] = [PHASE_TIMEOUT, TOTAL_TIMEOUT].map(|limit| limit.as_secs());
     if !query.outcome.timed_out {
-        ""
+        String::new()
     } else if query.lookups.len() > 1 || query.store_requests > 0 {
-        ". The query timed out (60 s per phase, 80 s in total)"
+        format!(". The query timed out ({phase} s per phase, {total} s in total)")
     } else {
-        ". The query timed out after 60 s"
+        format!(". The query timed out after {phase} s")
     }
 }

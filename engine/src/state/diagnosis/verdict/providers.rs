@@ -63,7 +63,7 @@ pub(super) fn provide_verdict(query: &Query, state: &State) -> Verdict {
         None => text.push_str(&ignored_announcement_suffix(query, state)),
     }
     text.push_str(&failures.cause_suffix());
-    text.push_str(timeout_suffix(query));
+    text.push_str(&timeout_suffix(query));
 
     let code = if query.outcome.is_unused {
         OutcomeCode::StoredLocallyOnly

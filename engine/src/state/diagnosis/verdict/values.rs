@@ -10,7 +10,7 @@ use super::{
     opening,
 };
 use crate::{
-    dht::{Failure, MAX_REPORTED_VALUE, PeerId, SignedValue, describe_record_value, newest::Criterion},
+    dht::{Failure, MAX_REPORTED_VALUE, PHASE_TIMEOUT, PeerId, SignedValue, describe_record_value, newest::Criterion},
     event::{StoreCheck, Verdict, verdict::OutcomeCode},
     format::{Message, format_peer_count, format_value, inflect, pluralize, preview_value_with_limit},
     state::{
@@ -68,7 +68,7 @@ pub(super) fn get_verdict(query: &Query, state: &State) -> Verdict {
     } else if !has_quorum {
         text.push_str(". Use `quorum one` to accept this result");
     }
-    text.push_str(timeout_suffix(query));
+    text.push_str(&timeout_suffix(query));
 
     let code = if is_invalid_record(query, value) {
         OutcomeCode::Invalid
@@ -175,7 +175,7 @@ pub(super) fn explain_not_found(query: &Query, state: &State, finding: &str) -> 
     let responders = format_peer_count(query.responses as usize);
     let failed = failures.format().map(|summary| format!("; {summary}")).unwrap_or_default();
     Explanation::new(code, format!("{responders} responded but {finding}{failed}"))
-        .with_details(failures.cause_suffix() + timeout_suffix(query))
+        .with_details(failures.cause_suffix() + &timeout_suffix(query))
 }
 
 /// Explains why a value or a provider record was not sent to any peer.
@@ -186,7 +186,7 @@ pub(super) fn explain_nothing_sent(query: &Query, state: &State) -> Explanation 
 
     let responders = format_peer_count(query.responses as usize);
     if query.outcome.timed_out {
-        let text = format!("{responders} responded, but nothing was sent within 60 s");
+        let text = format!("{responders} responded, but nothing was sent within {} s", PHASE_TIMEOUT.as_secs());
         Explanation::new(OutcomeCode::TimedOut, text).with_details(". Try again")
     } else {
         let text = format!("{responders} responded, but the query ended before anything was sent");
@@ -230,7 +230,7 @@ pub(super) fn put_verdict(query: &Query, state: &State) -> Verdict {
     let cause = results.failures.cause_suffix();
     if code != OutcomeCode::QuorumMissed {
         text.push_str(&cause);
-        text.push_str(timeout_suffix(query));
+        text.push_str(&timeout_suffix(query));
     } else if state.session.program.is_some() {
         let quorum = query.format_quorum();
         let (_, servers) = count_reachable_servers(query, state);
