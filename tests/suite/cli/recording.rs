@@ -910,15 +910,24 @@ fn format_query_facts(label: &str, query: &Value) -> String {
     facts.join(", ")
 }
 
-/// This snapshot must not change: facts about old recordings do not depend on wording.
-#[test]
-fn golden_queries_keep_their_outcomes_and_counts() {
-    let lines: Vec<_> = golden_queries().iter().map(|(label, query)| format_query_facts(label, query)).collect();
-    insta::assert_snapshot!("golden_facts", lines.join("\n"));
+/// Compares lines with a file that, unlike a snapshot, no command rewrites.
+fn assert_promise_is_kept(name: &str, lines: &[String]) {
+    let file = fs::read_to_string(golden_path(name)).expect("failed to read the file");
+    let broken: Vec<&str> = file.lines().filter(|promised| !lines.iter().any(|line| line == promised)).collect();
+    assert!(broken.is_empty(), "other programs depend on these lines:\n{}", broken.join("\n"));
+    let new: Vec<&str> =
+        lines.iter().map(String::as_str).filter(|line| !file.lines().any(|old| old == *line)).collect();
+    assert!(new.is_empty(), "add these lines to tests/golden/{name}:\n{}", new.join("\n"));
 }
 
 #[test]
-fn golden_queries_match_approved_sentences() {
+fn golden_queries_keep_their_outcomes_and_counts() {
+    let lines: Vec<_> = golden_queries().iter().map(|(label, query)| format_query_facts(label, query)).collect();
+    assert_promise_is_kept("golden_facts.txt", &lines);
+}
+
+#[test]
+fn golden_sentences_match_snapshots() {
     let lines: Vec<_> = golden_queries()
         .iter()
         .map(|(label, query)| format!("{label}: {}", query["verdict"].as_str().expect("`verdict` is a string")))
@@ -949,7 +958,6 @@ fn collect_field_types(types: &mut BTreeMap<String, BTreeSet<&'static str>>, pat
     types.entry(path.to_owned()).or_default().insert(type_name);
 }
 
-/// Other programs read these fields, so lines may be added to this snapshot but never changed or removed.
 #[test]
 fn export_keeps_its_fields() {
     let mut field_types = BTreeMap::new();
@@ -970,7 +978,7 @@ fn export_keeps_its_fields() {
         .into_iter()
         .map(|(path, types)| format!("{path}: {}", Vec::from_iter(types).join(" or ")))
         .collect();
-    insta::assert_snapshot!("export_fields", lines.join("\n"));
+    assert_promise_is_kept("export_fields.txt", &lines);
 }
 
 /// Runs a script with `kadscope run` in a demo network of 12 nodes.

@@ -93,7 +93,7 @@ pub(crate) fn drain(mut stream: TcpStream) {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn failed_dial_reports_true_reason() {
+async fn reasons_of_failed_dials_match_snapshots() {
     let mut node = NodeHarness::start().await;
     let no_transport = |way| Failure::NoTransport(vec![way]);
 
@@ -272,7 +272,7 @@ fn acknowledgment() -> Vec<u8> {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn unconfirmed_store_is_checked_with_get() {
+async fn checks_of_an_unconfirmed_store_match_snapshots() {
     let no_acknowledgment = || Some(Vec::new());
     let mut messages = Vec::new();
     for (agent, put_response, stored_value) in [

@@ -141,7 +141,7 @@ fn screens_match_snapshots() {
             }
         }
     }
-    assert!(changed.is_empty(), "changed screens: {changed:?}");
+    assert!(changed.is_empty(), "if these screens should change, run .ci/regenerate: {changed:?}");
 }
 
 /// Returns sizes from nothing to a large window, including those at which the layout changes.

@@ -108,7 +108,7 @@ fn events_are_written_as_golden_lines() {
     let changed = lines_missing_from(&GOLDEN, &written);
     assert!(changed.is_empty(), "other programs depend on these lines:\n{}", changed.join("\n"));
     let new = lines_missing_from(&written, &GOLDEN);
-    assert!(new.is_empty(), "run `KADSCOPE_BLESS=1 cargo test --lib golden_lines` to add:\n{}", new.join("\n"));
+    assert!(new.is_empty(), "run `.ci/regenerate` to add:\n{}", new.join("\n"));
 }
 
 #[test]

@@ -1,6 +1,6 @@
 //! Generates the manual's tables of commands, keys, symbols and codes from the program's own tables.
 //!
-//! `KADSCOPE_BLESS=1 cargo test --test suite generated_tables` writes them to the pages.
+//! `.ci/regenerate` writes them to the pages.
 
 use std::{env, fs};
 
@@ -66,9 +66,7 @@ fn generated_tables_are_up_to_date() {
         if env::var_os("KADSCOPE_BLESS").is_some() {
             fs::write(&page.path, expected).expect("failed to write the page");
         } else {
-            let name = page.name();
-            let remedy = "run KADSCOPE_BLESS=1 cargo test --test suite generated_tables";
-            assert!(page.text == expected, "{name} is outdated: {remedy}");
+            assert!(page.text == expected, "{} is outdated: run .ci/regenerate", page.name());
         }
     }
     assert!(unused_markers.is_empty(), "no page has <!-- {} -->", unused_markers.join(", "));
