@@ -62,7 +62,7 @@ pub(super) enum Role {
 
 /// Whether a peer is worth listing once it is neither connected nor in the routing table.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(super) enum Standing {
+pub enum Standing {
     New,
     /// The peer has been here for longer than a visit.
     Resident,
@@ -84,8 +84,8 @@ pub struct Peer {
     pub status: PeerStatus,
     pub is_in_table: bool,
     /// Whether the peer has been in the routing table before.
-    was_in_table: bool,
-    pub(super) standing: Standing,
+    pub was_in_table: bool,
+    pub standing: Standing,
     /// When the peer last left, could not be dialed, or was stopped. It may have come back with an empty store.
     pub gone_at: Option<Timestamp>,
     /// All sources from which the peer was discovered.
@@ -105,7 +105,7 @@ pub struct Peer {
     /// Whether the peer serves only another DHT.
     pub is_foreign_server: bool,
     /// Whether it did so earlier, and has not served this DHT since. After its goodbye, it serves none.
-    pub(super) was_foreign_server: bool,
+    pub was_foreign_server: bool,
     /// The latest round-trip time.
     pub rtt: Option<Duration>,
     /// The longest round-trip time in each five-second interval.
@@ -119,13 +119,13 @@ pub struct Peer {
     /// When the latest identify message arrived.
     pub identified_at: Option<Timestamp>,
     /// When the peer stopped being a server, unless it is one again.
-    pub(super) stopped_serving_at: Option<Timestamp>,
+    pub stopped_serving_at: Option<Timestamp>,
     /// When the peer last failed to respond to a ping.
     pub ping_failed_at: Option<Timestamp>,
     /// When this node last gave up waiting for the peer, or failed to dial it.
-    pub(super) failed_at: Option<Timestamp>,
+    pub failed_at: Option<Timestamp>,
     /// Whether the peer's arrival has been noticed. This is reset when the peer is gone.
-    pub(super) has_joined: bool,
+    pub has_joined: bool,
     /// When the peer last sent anything, or `None` if it is only known from referrals.
     pub last_seen: Option<Timestamp>,
     /// When the peer was discovered.

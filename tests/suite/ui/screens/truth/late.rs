@@ -4,7 +4,7 @@ use kadscope_engine::{
     command::Listing,
     event::NodeIndex,
     state::{
-        Queries, Records,
+        Peer, Queries, Records,
         records::{NextResend, RecordEntry},
     },
 };
@@ -101,6 +101,9 @@ fn compare_with_recording(member: &Member) -> Comparison {
 
     compare("the peers", &list(&recorded, &Listing::Peers), &list(&world, &Listing::Peers))?;
     compare("the hidden peers", &peers.including_hidden().count(), &live.peers.including_hidden().count())?;
+    for (peer, expected) in peers.including_hidden().filter_map(|peer| Some((peer, live.peers.get(&peer.id)?))) {
+        compare_peers(peer, expected)?;
+    }
     compare("the addresses", &address_log.iter().collect::<BTreeMap<_, _>>(), &live.address_log.iter().collect())?;
     compare("the buckets", &buckets.iter().collect::<Vec<_>>(), &live.buckets.iter().collect())?;
     compare("mDNS", &mdns.announcements.keys().collect::<BTreeSet<_>>(), &live.mdns.announcements.keys().collect())?;
@@ -114,6 +117,52 @@ fn compare_with_recording(member: &Member) -> Comparison {
     compare("the sent requests", &requests.sent_count(), &live.requests.sent_count())?;
     compare("the unsent records", &unsent_records.iter().collect::<Vec<_>>(), &live.unsent_records.iter().collect())?;
     compare_records(records, &world)
+}
+
+fn compare_peers(recorded: &Peer, live: &Peer) -> Comparison {
+    // As for `State`, a new field belongs in the snapshot and is compared here, or `events.md` must name its omission.
+    let Peer {
+        status,
+        is_in_table,
+        sources,
+        is_mdns_expired,
+        agent,
+        name,
+        protocols,
+        rtt,
+        // These follow from the ID.
+        id: _,
+        base58_id: _,
+        position: _,
+        cpl: _,
+        // The listing and the address log compare what is known of these.
+        addresses: _,
+        is_server: _,
+        is_foreign_server: _,
+        standing: _,
+        // The peer's past, including its connections and failures.
+        was_in_table: _,
+        was_foreign_server: _,
+        has_joined: _,
+        rtt_history: _,
+        direction: _,
+        inbound_address: _,
+        last_failure: _,
+        discovered_at: _,
+        connected_at: _,
+        identified_at: _,
+        last_seen: _,
+        stopped_serving_at: _,
+        ping_failed_at: _,
+        failed_at: _,
+        lost_at: _,
+        gone_at: _,
+    } = recorded;
+
+    compare("a peer's status", &(status, is_in_table), &(&live.status, &live.is_in_table))?;
+    compare("a peer's sources", &(sources, is_mdns_expired), &(&live.sources, &live.is_mdns_expired))?;
+    compare("a peer's identify message", &(agent, name, protocols), &(&live.agent, &live.name, &live.protocols))?;
+    compare("whether a peer has a ping time", &rtt.is_some(), &live.rtt.is_some())
 }
 
 /// A snapshot omits the stopped demo nodes, but the listings still call them by their names.
