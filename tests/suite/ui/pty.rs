@@ -3,35 +3,11 @@
 //! Every wait has a time limit, and no test asserts a duration.
 #![cfg(unix)]
 
-mod appearance;
-mod attach;
-mod attached_scripts;
-mod captions;
-mod certificates;
-mod classic;
-mod clipboard;
-mod command_results;
-mod completion;
-mod experiments;
-mod files;
-mod ids;
-mod input;
-mod layout;
-mod lectures;
-mod lessons;
-mod missed_update;
 mod pictures;
-mod playback;
-mod replay;
-mod review;
-mod scripts;
-mod server;
-mod service;
-mod shutdown;
-mod startup;
-mod tour;
-mod watching;
-mod writes;
+mod serve;
+mod sessions;
+mod teaching;
+mod terminal;
 
 use std::{
     fs,

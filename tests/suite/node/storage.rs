@@ -1,0 +1,7 @@
+//! Records survive restarts, departures and time.
+
+mod churn;
+mod data_dir;
+mod restarts;
+mod unsent;
+pub(super) mod upkeep;

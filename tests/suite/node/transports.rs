@@ -1,0 +1,6 @@
+//! The ways in which a peer can be reached.
+
+mod handshakes;
+mod reachability;
+pub(super) mod relays;
+mod websocket;

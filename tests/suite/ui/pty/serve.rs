@@ -1,0 +1,9 @@
+//! `kadscope serve`, and the viewers and scripts that attach to it.
+
+mod attach;
+pub(super) mod attached_scripts;
+mod certificates;
+mod missed_update;
+pub(super) mod server;
+mod service;
+mod watching;
