@@ -169,16 +169,20 @@ impl Queries {
 
     /// Returns the index of the finished query to drop, which is never the newest.
     ///
-    /// One round of a program's republishes would push out all of its own queries, so automatic ones go first.
+    /// One round of a program's republishes would push out all of its own queries, so automatic ones go first. The
+    /// newest are exempt, or old failures would hide that the program has recovered.
     fn most_expendable(&self, session: &SessionInfo) -> usize {
-        let oldest = |predicate: &dyn Fn(&Query) -> bool| {
-            self.finished.iter().rposition(|query| predicate(query)).filter(|index| *index > 0)
+        const EXEMPT_QUERIES: usize = 50;
+
+        let oldest = |predicate: &dyn Fn(&Query) -> bool, exempt: usize| {
+            self.finished.iter().rposition(|query| predicate(query)).filter(|index| *index >= exempt)
         };
         let is_background = |query: &Query| session.program.is_some() && query.cause == Cause::Automatic;
-        oldest(&|query| is_background(query) && query.verdict.as_ref().is_some_and(|verdict| verdict.is_ok()))
-            .or_else(|| oldest(&is_background))
+        let is_ok = |query: &Query| query.verdict.as_ref().is_some_and(|verdict| verdict.is_ok());
+        oldest(&|query| is_background(query) && is_ok(query), EXEMPT_QUERIES)
+            .or_else(|| oldest(&is_background, EXEMPT_QUERIES))
             // A command is still waiting for a query with pending checks.
-            .or_else(|| oldest(&|query| !query.has_pending_checks()))
+            .or_else(|| oldest(&|query| !query.has_pending_checks(), 1))
             .unwrap_or(MAX_FINISHED_QUERIES)
     }
 }

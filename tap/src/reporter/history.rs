@@ -92,10 +92,11 @@ impl History {
         push_bounded(&mut self.closed_connections, events, MAX_CLOSED_CONNECTIONS);
     }
 
-    /// Automatic queries are dropped first, or one round of republishes would push out the program's own.
+    /// Automatic queries in the older half are dropped first, or one round of republishes would push out the program's own.
     pub(super) fn add_finished_query(&mut self, query: FinishedQuery) {
+        let mut older_half = self.finished_queries.iter().take(MAX_FINISHED_QUERIES / 2);
         if self.finished_queries.len() == MAX_FINISHED_QUERIES
-            && let Some(index) = self.finished_queries.iter().position(|query| query.kind.is_automatic())
+            && let Some(index) = older_half.position(|query| query.kind.is_automatic())
         {
             self.finished_queries.remove(index);
         }
