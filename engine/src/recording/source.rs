@@ -98,7 +98,7 @@ pub enum OpenError {
         .last_error.as_deref().unwrap_or("the program may be suspended or overloaded")
     )]
     TimedOut { limit: std::time::Duration, last_error: Option<String> },
-    #[error("the node exited or closed the connection")]
+    #[error("the node exited or closed the connection, as it does if a reader falls far behind")]
     Closed,
     #[error("no such file or socket; is the node running?")]
     NotFound,

@@ -44,12 +44,20 @@ pub fn relay_stdio(target: &AttachTarget, on_sent: impl Fn(&str) + Send + 'stati
     }
 
     // The connection stays on this thread, so that a child process is stopped when this function returns.
-    let first_line = mem::take(&mut connection.first_line);
+    let mut line = mem::take(&mut connection.first_line);
     let mut events = mem::replace(&mut connection.reader, io::BufReader::new(Box::new(io::empty())));
     thread::Builder::new().name("events".to_owned()).spawn(move || {
         let mut stdout = io::stdout();
-        let copied = stdout.write_all(&first_line).and_then(|()| io::copy(&mut events, &mut stdout));
-        let _ = end_tx.send(if copied.is_ok() { RelayEnd::NodeClosed } else { RelayEnd::ReaderLeft });
+        // A node that drops a slow reader may do so in the middle of a line.
+        while line.ends_with(b"\n") {
+            if stdout.write_all(&line).is_err() {
+                let _ = end_tx.send(RelayEnd::ReaderLeft);
+                return;
+            }
+            line.clear();
+            let _ = events.read_until(b'\n', &mut line);
+        }
+        let _ = end_tx.send(RelayEnd::NodeClosed);
     })?;
 
     match end_rx.recv() {
