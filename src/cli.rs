@@ -251,7 +251,7 @@ struct Attach {
     /// With -c, print all events as JSON Lines instead of printing results
     #[arg(long, requires = "run")]
     json: bool,
-    /// With -c, the time limit for each command, and for connecting (at least 3s) [default: none]
+    /// With -c, the time limit for each command, and for silence while connecting (at least 3s) [default: none]
     #[arg(long, value_name = "DUR", value_parser = parse_duration, requires = "run")]
     timeout: Option<Duration>,
     /// Program to launch, with its arguments. It must write the node's events to standard output

@@ -93,9 +93,9 @@ pub enum OpenError {
     ClosedBeforeFirstLine(String),
     /// The node did not send its history in time. A forwarding command may have said why.
     #[error(
-        "no response within {}; {}",
+        "no response within {}; the program may be suspended or overloaded{}",
         crate::format::format_exact_duration(*.limit),
-        .last_error.as_deref().unwrap_or("the program may be suspended or overloaded")
+        .last_error.as_ref().map(|error| format!(". The command printed: {error}")).unwrap_or_default()
     )]
     TimedOut { limit: std::time::Duration, last_error: Option<String> },
     #[error("the node exited or closed the connection, as it does if a reader falls far behind")]

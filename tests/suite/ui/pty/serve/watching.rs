@@ -63,7 +63,7 @@ fn forwarding_command_ends_with_the_script() {
     let script = r#"echo $$ >"$0"; trap 'touch "$0.term"; exit' TERM; echo no route >&2; while sleep 0.01; do :; done"#;
     attach.args(["attach", "--timeout", "3s", "-c", "id", "--", "sh", "-c", script, &pid_file]);
     let output = attach.run_to_end().expect("failed to start");
-    assert_contains(&stderr_text(&output), "no response within 3s; no route");
+    assert_contains(&stderr_text(&output), ". The command printed: no route");
     assert!(folder.path().join("pid.term").exists(), "the command got no SIGTERM");
 
     let pid = read_file(&folder, "pid");
