@@ -43,6 +43,11 @@ pub struct RejectedCall {
 }
 
 impl RejectedCall {
+    /// Returns whether the call comes from a snapshot. The report of a flood lags by up to a second or two.
+    pub fn is_old(&self) -> bool {
+        self.ago > Duration::from_secs(3)
+    }
+
     /// Says what was rejected where, and which setting is the limit.
     pub fn describe(&self) -> String {
         let Self { key, error, source, .. } = self;
@@ -53,6 +58,6 @@ impl RejectedCall {
             "MaxProvidedKeys" => "; raise `MemoryStoreConfig::max_provided_keys`",
             _ => "",
         };
-        format!("the store rejected {key} with `{error}` at {source}{advice}")
+        format!("the store rejected {key} with `{error}`{advice} ({source})")
     }
 }

@@ -153,10 +153,15 @@ impl NoticeKind {
             Self::NotPolled(duration) => {
                 format!("the program did not poll its swarm for {} s", duration.as_secs()).into()
             }
-            Self::CallRejected(call) if call.count > 1 => {
-                format!("{}. {} calls have been rejected so far", call.describe(), call.count).into()
+            Self::CallRejected(call) => {
+                let when = if call.is_old() { "earlier, " } else { "" };
+                let total = if call.count > 1 {
+                    format!(". {} calls have been rejected so far", call.count)
+                } else {
+                    String::new()
+                };
+                format!("{when}{}{total}", call.describe()).into()
             }
-            Self::CallRejected(call) => call.describe().into(),
             Self::Warning(warning) => warning.to_string().into(),
         };
         message.truncated(MAX_MESSAGE_CHARS)
@@ -345,8 +350,19 @@ impl Notices {
 
     /// Reports a rejected call in place of the last one with the same source and error, so that a flood is only counted.
     pub(super) fn on_call_rejected(&mut self, call: RejectedCall, at: Timestamp) {
-        let is_alike = |earlier: &RejectedCall| earlier.source == call.source && earlier.error == call.error;
-        self.entries.retain(|notice| !matches!(&notice.kind, NoticeKind::CallRejected(earlier) if is_alike(earlier)));
+        let alike = self.entries.iter().enumerate().find_map(|(index, notice)| match &notice.kind {
+            NoticeKind::CallRejected(old) if old.source == call.source && old.error == call.error => {
+                Some((index, old.count))
+            }
+            _ => None,
+        });
+        if let Some((index, count)) = alike {
+            // Every snapshot repeats the latest calls.
+            if call.is_old() && call.count <= count {
+                return;
+            }
+            self.entries.remove(index);
+        }
         self.add(NoticeKind::CallRejected(Box::new(call)), at);
     }
 

@@ -104,8 +104,11 @@ async fn full_store_is_explained_on_both_sides() {
         SocketClient::connect(&socket).read_until(|event| matches!(event, NodeEvent::ProviderRefused { .. }));
     assert_eq!(snapshot.iter().filter(|event| matches!(event, NodeEvent::RecordRefused { .. })).count(), 4);
     let viewer = attach_wide(&socket);
-    viewer.wait_for(&format!("rejected greeting with `MaxRecords` at {}:", file!()));
-    viewer.wait_for("`MemoryStoreConfig::max_provided_keys`. 1001 calls have been rejected");
+    viewer.wait_for(&format!(
+        "rejected greeting with `MaxRecords`; raise `MemoryStoreConfig::max_records` ({}:",
+        file!()
+    ));
+    viewer.wait_for("1001 calls have been rejected");
 
     let publisher = Program::recording(&[], &file).await;
     publisher
