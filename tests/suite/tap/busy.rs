@@ -118,7 +118,9 @@ async fn full_store_is_explained_on_both_sides() {
         })
         .await;
     viewer.wait_for("its store may be full");
-    attach_wide(&file).wait_for(": 1 store request failed (");
+    let viewer = attach_wide(&file);
+    viewer.wait_for(": 1 store request failed (");
+    viewer.wait_for("not to the store may be full");
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -104,11 +104,7 @@ fn explain_failed_stores(query: &Query, lookup: &Lookup) -> Option<Cause> {
     let (failure, count) =
         rank_by_count(failed.filter_map(|peer| Some((peer.failure.as_ref()?, 1)))).into_iter().next()?;
     let reason = text::escape(&failure.to_string()).into_owned();
-    let may_be_refusal = !query.kind.is_provide() && matches!(failure, Failure::Reset | Failure::TimedOut);
-    Some(Cause {
-        clause: format!("{} failed ({reason})", pluralize(count, "store request")),
-        detail: may_be_refusal.then(|| "A peer whose store is full does not respond either.".to_owned()),
-    })
+    Some(Cause { clause: format!("{} failed ({reason})", pluralize(count, "store request")), detail: None })
 }
 
 /// Names the peers that were sent a value, and turned out not to have stored it.

@@ -15,7 +15,7 @@ use crate::{
     format::{Message, format_peer_count, format_value, inflect, pluralize, preview_value_with_limit},
     state::{
         FoundValue, Query, State,
-        queries::lookup::{PeerStage, StoreStatus},
+        queries::lookup::{LookupPeer, PeerStage, StoreStatus},
     },
 };
 
@@ -227,7 +227,13 @@ pub(super) fn put_verdict(query: &Query, state: &State) -> Verdict {
         }
     }
 
-    let cause = results.failures.cause_suffix();
+    let mut cause = results.failures.cause_suffix();
+    // kadscope's own nodes check such a peer instead.
+    let timed_out =
+        |peer: &LookupPeer| peer.store_status == Some(StoreStatus::Failed) && peer.failure == Some(Failure::TimedOut);
+    if state.is_tapped() && query.lookup_peers().any(timed_out) {
+        cause.push_str(". A peer that responds to the lookup but not to the store may be full");
+    }
     if code != OutcomeCode::QuorumMissed {
         text.push_str(&cause);
         text.push_str(&timeout_suffix(query));
