@@ -11,7 +11,7 @@ use crate::{
     ui::ScrollArea,
     view::{
         Scene,
-        widgets::{names, notice::marked_lines},
+        widgets::{names, notice::marked_lines, text},
     },
 };
 use kadscope_engine::{
@@ -52,12 +52,15 @@ impl TurnoverLine {
             TurnoverKind::Lost => Span::styled("✗", scene.theme.bad),
             _ => Span::styled("←", scene.theme.active),
         };
-        let text = names::render_result(scene, &self.message(scene));
-        marked_lines(&glyph, &text, Style::new(), width, 1).pop().unwrap_or_default()
+        // Names give way before the verb at the end is cut off.
+        let render = |named_count: usize| names::render_result(scene, &self.message(scene, named_count));
+        let fitting =
+            (2..=MAX_NAMED_PEERS).rev().map(render).find(|text| text::width(text) + text::width("← ") <= width);
+        marked_lines(&glyph, &fitting.unwrap_or_else(|| render(1)), Style::new(), width, 1).pop().unwrap_or_default()
     }
 
-    fn message(&self, scene: &Scene) -> Message {
-        let names = Message::list(&self.peers, MAX_NAMED_PEERS, 0);
+    fn message(&self, scene: &Scene, named_count: usize) -> Message {
+        let names = Message::list(&self.peers, named_count, 0);
         match (self.kind, self.peers.as_slice()) {
             (TurnoverKind::Lost, [peer]) => {
                 let failure = scene.state.peers.get(peer).and_then(|peer| peer.last_failure.as_ref());

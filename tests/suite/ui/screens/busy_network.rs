@@ -107,6 +107,11 @@ fn line_about_peers_has_the_newest_change_for_30_seconds() {
     join(&mut world, 85.0, 10);
     assert_shows(line_with(&world.screen(80, 24), " joined"), "bob");
 
+    for number in 11..=13 {
+        join(&mut world, 85.0, number);
+    }
+    assert_shows(&world.clone().at_prompt().screen(147, 15), " more joined");
+
     world.now = timestamp(116.0);
     assert_hides(&world.screen(80, 24), " joined");
     assert_shows(&world.with_page(Page::Notices).screen(160, 45), "lost 2 peers");
