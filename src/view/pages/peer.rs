@@ -176,7 +176,9 @@ fn write_connection(page: &mut PageWriter, scene: &Scene, peer: &Peer) {
     page.list("addresses", &state.format_addresses(&peer.id));
 
     let last_seen = peer.last_seen.map(|seen| text::format_ago(seen, now));
-    page.field("last seen", last_seen.as_deref().unwrap_or("never (only returned by other peers)"));
+    let never =
+        if state.is_tapped() { "not while the program was observed" } else { "never (only returned by other peers)" };
+    page.field("last seen", last_seen.as_deref().unwrap_or(never));
     if peer.rtt.is_some() || !is_agent_hidden(scene, peer) {
         let ping = match (peer.rtt.map(text::format_short_duration), peer.current_rtt()) {
             (Some(rtt), Some(_)) => rtt,

@@ -74,7 +74,8 @@ pub(super) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene) {
         draw_idle_note(canvas, upper, scene, "incoming", &period);
     }
     if peak(|sample| sample.sent.max(sample.failed)) == 0 {
-        draw_idle_note(canvas, lower, scene, "outgoing", &period);
+        let direction = if scene.state.requests.has_unobserved_requests() { "observed outgoing" } else { "outgoing" };
+        draw_idle_note(canvas, lower, scene, direction, &period);
     }
     frame::draw_statistics(canvas, area, scene, &legend(scene, &samples), Overflow::default());
 }
