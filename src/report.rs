@@ -19,7 +19,7 @@ use kadscope_engine::{
     state::{
         DemoNetwork, Notice, PeerStatus, State,
         peers::changes::{NO_CHANGES_MESSAGE, NO_MATCHING_CHANGES_MESSAGE},
-        records::{RecordCounts, RecordEntry, format_record_counts, format_record_name, format_record_origin},
+        records::{RecordCounts, RecordEntry, format_record_counts, format_record_name},
     },
     time_of_day,
 };
@@ -124,7 +124,7 @@ fn format_record(record: &RecordEntry, state: &State, demo: &DemoNetwork, now: T
     let title = format_record_name(&display_key_among(&record.identity.key, demo.ids), provider.as_deref());
 
     let sender = record.sender().map(|peer| peer_name(demo, &peer));
-    let origin = format_record_origin(&state.session, record.origin(), sender.as_deref());
+    let origin = state.format_origin(record.origin(), sender.as_deref());
 
     let expiry = match record.expires_at.map(|at| at.since(now)) {
         None => "never expires".to_owned(),

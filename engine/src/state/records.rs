@@ -20,11 +20,11 @@ use std::{
     time::Duration,
 };
 
-use super::{HashMap, push_bounded};
+use super::{HashMap, State, push_bounded};
 use crate::{
     dht::{
-        Failure, Key, MAX_REPORTED_VALUE, MAX_SHOWN, PeerId, RecordOrigin, RemovalReason, SessionInfo, StoredProvider,
-        StoredRecord, Timestamp,
+        Failure, Key, MAX_REPORTED_VALUE, MAX_SHOWN, PeerId, RecordOrigin, RemovalReason, StoredProvider, StoredRecord,
+        Timestamp,
     },
     format::pluralize,
 };
@@ -553,15 +553,17 @@ pub fn format_record_counts(value_count: usize, provider_count: usize) -> String
     format!("{} · {}", pluralize(value_count, "value"), pluralize(provider_count, "provider record"))
 }
 
-/// Describes how a record reached the store, as in `replicated by n3`.
-pub fn format_record_origin(session: &SessionInfo, origin: RecordOrigin, sender: Option<&str>) -> String {
-    let by_sender = sender.map(|sender| format!(" by {sender}")).unwrap_or_default();
-    match origin {
-        RecordOrigin::Typed if session.program.is_some() => "from the program".to_owned(),
-        RecordOrigin::Typed => "typed here".to_owned(),
-        RecordOrigin::Put => format!("sent{by_sender}"),
-        RecordOrigin::Replicated => format!("replicated{by_sender}"),
-        RecordOrigin::Held => "already here".to_owned(),
+impl State {
+    /// Describes how a record reached the store, as in `replicated by n3`.
+    pub fn format_origin(&self, origin: RecordOrigin, sender: Option<&str>) -> String {
+        let by_sender = sender.map(|sender| format!(" by {sender}")).unwrap_or_default();
+        match origin {
+            RecordOrigin::Typed if self.session.program.is_some() => "from the program".to_owned(),
+            RecordOrigin::Typed => "typed here".to_owned(),
+            RecordOrigin::Put => format!("sent{by_sender}"),
+            RecordOrigin::Replicated => format!("replicated{by_sender}"),
+            RecordOrigin::Held => "already here".to_owned(),
+        }
     }
 }
 

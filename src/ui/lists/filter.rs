@@ -19,7 +19,7 @@ use kadscope_engine::{
         DemoNetwork, Peer, PeerStatus, Query, State,
         filter::{matches_filter, matches_row, matches_word_start, terms},
         peers::{PeerCondition, source_label},
-        records::{RecordEntry, format_record_origin},
+        records::RecordEntry,
         requests::SentStatus,
     },
 };
@@ -198,11 +198,7 @@ impl<'a> Term<'a> {
             self.state.is_unsent(record).then_some("not sent"),
         ];
         words.into_iter().flatten().any(|word| self.matches_own_words(word))
-            || self.matches_own_words(&format_record_origin(
-                &self.state.session,
-                record.origin(),
-                record.sender().map(|_| ""),
-            ))
+            || self.matches_own_words(&self.state.format_origin(record.origin(), record.sender().map(|_| "")))
             || (provider.is_none() && self.pattern.trim_end_matches(" B").parse() == Ok(record.size))
             || self.matches_key(&record.identity.key)
             || record.value.as_deref().is_some_and(|value| self.matches_bytes(value_prefix(value)))

@@ -20,7 +20,7 @@ use kadscope_engine::{
     format::{format_kind, format_omitted, pluralize, value_as_text},
     state::{
         Query,
-        records::{NextResend, RecordEntry, RecordId, format_record_origin, runs_upkeep},
+        records::{NextResend, RecordEntry, RecordId, runs_upkeep},
     },
 };
 
@@ -73,10 +73,7 @@ fn write_history(page: &mut PageWriter, scene: &Scene, record: &RecordEntry) {
     page.heading("History");
     let arrivals = record.arrivals.iter().rev().map(|arrival| {
         let from = arrival.sender.map(|from| names::full(scene, &from));
-        (
-            arrival.is_observed.then_some(arrival.at),
-            format_record_origin(&scene.state.session, arrival.origin, from.as_deref()),
-        )
+        (arrival.is_observed.then_some(arrival.at), scene.state.format_origin(arrival.origin, from.as_deref()))
     });
     let transfers = record.transfers.iter().rev();
     let transfers = transfers.map(|(at, transfer)| (Some(*at), transfer.describe(|peer| names::full(scene, peer))));
@@ -125,7 +122,7 @@ fn write_details(page: &mut PageWriter, scene: &Scene, record: &RecordEntry) {
     }
 
     let from = record.sender().map(|from| names::full(scene, &from));
-    page.field("origin", &format_record_origin(&scene.state.session, record.origin(), from.as_deref()));
+    page.field("origin", &scene.state.format_origin(record.origin(), from.as_deref()));
     if record.arrival_count > 0 {
         page.field(
             "",
@@ -195,11 +192,9 @@ pub(crate) fn write_node_store(page: &mut PageWriter, scene: &Scene) {
         return;
     }
     for (_, record) in state.records.iter().take(MAX_LISTED_RECORDS) {
-        let origin = format_record_origin(
-            &scene.state.session,
-            record.origin(),
-            record.sender().map(|from| names::short(scene, &from)).as_deref(),
-        );
+        let origin = scene
+            .state
+            .format_origin(record.origin(), record.sender().map(|from| names::short(scene, &from)).as_deref());
         let value = if record.identity.provider().is_none() { format_value(record) } else { String::new() };
         let label = format!(
             "{:>9}  {:<24}  {origin}  {value}",

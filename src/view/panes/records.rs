@@ -35,7 +35,7 @@ use kadscope_engine::{
     format::count_to_f64,
     state::records::{
         NextResend, RecordCounts, RecordEntry, RecordIdentity, format_record_counts, format_record_name,
-        format_record_origin, holders::Holders,
+        holders::Holders,
     },
 };
 
@@ -194,11 +194,7 @@ fn draw_rows(canvas: &mut Canvas, area: Rect, scene: &Scene, rows: Vec<(Row, &Re
                 let origin = if let Some(replacement) = &record.replacement {
                     Span::styled(format!("replaced by {}", short_name(replacement.publisher)), scene.theme.active)
                 } else {
-                    let origin = format_record_origin(
-                        &state.session,
-                        record.origin(),
-                        record.sender().map(short_name).as_deref(),
-                    );
+                    let origin = state.format_origin(record.origin(), record.sender().map(short_name).as_deref());
                     Span::styled(origin, record_style(scene, record))
                 };
                 line::truncate(origin.into(), width)
