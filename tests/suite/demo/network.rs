@@ -783,8 +783,7 @@ mod slow {
         let mut network = NodeHarness::start_demo_with_config(demo_config(16)).await;
         network.run_ok("kill --silent n3 n8").await;
 
-        let result = network.run_ok("provide talk").await;
-        assert_contains(&result, "told 13 peers");
+        network.assert_succeeds("provide talk", "told 13 peers").await;
         assert_eq!(last_query_truth(&network).holders.len(), 14, "each of them should have the record, like n0");
     }
 

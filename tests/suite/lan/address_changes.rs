@@ -13,11 +13,7 @@ struct NodePair {
 impl NodePair {
     fn connect() -> Option<Self> {
         let lan = super::create_lan(2)?;
-        let start_node = |host| {
-            let mut command = lan.kadscope_command(host);
-            command.args(["run", "--json", "-"]);
-            Process::start(&mut command)
-        };
+        let start_node = |host| lan.start(host, &["run", "--json", "-"]);
         let mut first = start_node(1);
         let second = start_node(2);
         for node in [&first, &second] {

@@ -36,9 +36,7 @@ fn server_behind_router_is_warned() {
     let (_remote, peer) = start_node(&lan, 2, &["--no-mdns"]);
     let router = lan.start_helper(3, "router");
     router.wait_for("forwards");
-    let mut command = lan.kadscope_command(1);
-    command.args(["run", "--no-mdns", "--json", "-"]);
-    let mut node = Process::start(&mut command);
+    let mut node = lan.start(1, &["run", "--no-mdns", "--json", "-"]);
     node.send_line(&format!("dial /ip4/10.99.0.3/tcp/4001/p2p/{peer}"));
     let line = node.wait_for(r#""code":"seen_elsewhere""#);
     assert!(line.contains("sees it at 10.99.0.3"), "{line}");
@@ -48,9 +46,7 @@ fn server_behind_router_is_warned() {
 fn server_on_loopback_gets_no_router_warning() {
     let Some(lan) = super::create_lan(2) else { return };
     let (_remote, peer) = start_node(&lan, 2, &["--no-mdns"]);
-    let mut command = lan.kadscope_command(1);
-    command.args(["run", "--no-mdns", "--json", "--listen", "/ip4/127.0.0.1/tcp/0", "-"]);
-    let mut node = Process::start(&mut command);
+    let mut node = lan.start(1, &["run", "--no-mdns", "--json", "--listen", "/ip4/127.0.0.1/tcp/0", "-"]);
     node.send_line(&format!("dial /ip4/10.99.0.2/tcp/4001/p2p/{peer}"));
     let mut line = String::new();
     let deadline = Deadline::start();
@@ -75,9 +71,7 @@ fn dns_address_without_name_server_fails_with_reason() {
 fn peer_of_private_network_is_not_discovered() {
     let Some(lan) = super::create_lan(2) else { return };
     let (_remote, peer) = start_node(&lan, 2, &["--no-mdns"]);
-    let mut command = lan.kadscope_command(1);
-    command.args(["run", "--json", "-"]);
-    let mut node = Process::start(&mut command);
+    let mut node = lan.start(1, &["run", "--json", "-"]);
     node.wait_for(r#""event":"listening""#);
 
     let private_peer = PeerId::random().to_string();

@@ -40,9 +40,7 @@ fn run_put(lan: &Lan, options: &[&str]) -> Output {
 #[test]
 fn ready_waits_for_a_named_peer_that_starts_after_the_neighbor_is_met() {
     let Some((lan, _neighbor)) = lan_with_neighbor() else { return };
-    let mut command = lan.kadscope_command(1);
-    command.args(["run", "--json", "--peer", SERVER, "--ready", "1h", "-c", "put a 1"]);
-    let script = Process::start(&mut command);
+    let script = lan.start(1, &["run", "--json", "--peer", SERVER, "--ready", "1h", "-c", "put a 1"]);
     assert_contains(&script.wait_for(r#""event":"query_finished""#), r#""kind":"bootstrap""#);
 
     let _server = start_server(&lan, &[]);

@@ -122,9 +122,7 @@ fn quic_records_do_not_crowd_out_tcp_in_private_network() {
 
 /// Starts a node on the second host. Returns it, and the part of its address that follows the host.
 fn start_remote_server(lan: &Lan, ip: &str) -> (Process, String) {
-    let mut command = lan.kadscope_command(2);
-    command.args(["run", "--no-mdns", "--json", "--listen", &format!("{ip}/tcp/4001"), "-"]);
-    let server = Process::start(&mut command);
+    let server = lan.start(2, &["run", "--no-mdns", "--json", "--listen", &format!("{ip}/tcp/4001"), "-"]);
     let session: Value = serde_json::from_str(&server.wait_for(r#""event":"session""#)).expect("the event is JSON");
     server.wait_for(r#""event":"listening""#);
     (server, format!("/tcp/4001/p2p/{}", session["peer"].as_str().expect("the session has a peer ID")))

@@ -5,7 +5,6 @@ use std::fs;
 use super::net::Lan;
 use crate::common::{
     assertions::{assert_contains, assert_not_contains},
-    child::Process,
     process::{RunToEnd as _, combined_output},
 };
 
@@ -45,14 +44,11 @@ fn key_pasted_into_network_is_not_printed() {
 #[test]
 fn node_without_the_key_is_told_about_it_after_finding_peers_by_mdns() {
     let Some(lan) = super::create_lan(2) else { return };
-    let mut command = lan.kadscope_command(1);
-    command.args(["run", "--json", "--swarm-key", concat!(env!("CARGO_MANIFEST_DIR"), "/tests/keys/swarm.key"), "-"]);
-    let private = Process::start(&mut command);
+    let private = lan
+        .start(1, &["run", "--json", "--swarm-key", concat!(env!("CARGO_MANIFEST_DIR"), "/tests/keys/swarm.key"), "-"]);
     private.wait_for("/ip4/10.99.0.1/tcp/");
 
-    let mut command = lan.kadscope_command(2);
-    command.args(["run", "--json", "--ready", "0", "-"]);
-    let mut outsider = Process::start(&mut command);
+    let mut outsider = lan.start(2, &["run", "--json", "--ready", "0", "-"]);
     outsider.wait_for("dial_failed");
     outsider.send_line("get greeting");
     let result = outsider.wait_for("unreachable");

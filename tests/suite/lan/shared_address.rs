@@ -68,9 +68,7 @@ fn peers_with_an_address_of_this_machine_are_reached() {
 #[test]
 fn peer_found_by_mdns_is_named_when_it_takes_part() {
     let Some(lan) = create_lan(2) else { return };
-    let mut command = lan.kadscope_command(2);
-    command.args(["run", "-"]);
-    let mut other = Process::start(&mut command);
+    let mut other = lan.start(2, &["run", "-"]);
     let id = other.wait_for("peer ").replace("peer ", "");
     other.wait_for("listening ");
 
@@ -91,9 +89,7 @@ fn peer_found_by_mdns_is_named_when_it_takes_part() {
 
     let folder = temp_dir();
     let socket = folder.path().join("socket").display().to_string();
-    let mut command = lan.kadscope_command(1);
-    command.args(["serve", "--socket", &socket]);
-    let _service = Process::start(&mut command);
+    let _service = lan.start(1, &["serve", "--socket", &socket]);
     let attach = || kadscope().args(["attach", &socket, "-c", "get greeting"]).run_to_end().expect("failed to attach");
     let output = poll_for(test_timeout(), || Some(attach()).filter(|output| output.status.success()));
     assert_eq!(stderr_text(&output.expect("the service should find the value")), "");

@@ -84,8 +84,7 @@ async fn assert_recovery_after_partition(addresses: [Multiaddr; 2]) {
     bob.node.assert_succeeds("get a", "get a: b c (found here and at 1 peer").await;
 
     paths.partition([&bob.address]);
-    let output = alice.node.run_err("put a d").await;
-    assert!(output.contains("No response from 1 peer"), "{output}");
+    alice.node.assert_fails("put a d", "No response from 1 peer").await;
 
     paths.heal();
     alice.node.assert_succeeds("put a e", "put a: acknowledged by 1 of 1 peer").await;

@@ -276,10 +276,10 @@ async fn largest_value_is_stored_and_larger_one_refused() {
     assert!(ok, "{largest_accepted} bytes: {output}");
     assert!(output.contains("acknowledged by 4 of 4"), "{largest_accepted} bytes: {output}");
 
-    let output = network.run_err(&format!("put other {}", "x".repeat(largest_accepted + 100))).await;
-    assert!(output.contains("peers accept at most 16384"), "{output}");
-    let output = network.run_err("get other").await;
-    assert!(output.contains("not found"), "{output}");
+    network
+        .assert_fails(&format!("put other {}", "x".repeat(largest_accepted + 100)), "peers accept at most 16384")
+        .await;
+    network.assert_fails("get other", "not found").await;
 }
 
 #[tokio::test]
@@ -351,8 +351,7 @@ async fn peer_is_marked_gone_only_after_failed_dial() {
     node.run_ok(&format!("add {peer} /ip4/127.0.0.1/tcp/1")).await;
     assert_eq!(node.state.peers.get(&peer).map(|peer| peer.status.word()), Some("known"));
 
-    let output = node.run_err("get nothing").await;
-    assert!(output.contains("No response from 1 peer (connection refused)"), "{output}");
+    node.assert_fails("get nothing", "No response from 1 peer (connection refused)").await;
     assert_eq!(node.state.peers.get(&peer).map(|peer| peer.status.word()), Some("gone"));
 }
 
@@ -398,8 +397,7 @@ async fn inbound_requests_are_reported_with_peer_and_key() {
 async fn value_too_large_to_fetch_is_reported() {
     let mut network = NodeHarness::demo(60, |_| {}).await;
     for (size, is_fetchable) in [(9_000, true), (16_000, false)] {
-        let output = network.run_ok(&format!("put size{size} {}", "x".repeat(size))).await;
-        assert!(output.contains("acknowledged by 20 of 20"), "{output}");
+        network.assert_succeeds(&format!("put size{size} {}", "x".repeat(size)), "acknowledged by 20 of 20").await;
 
         let event = network.wait_for_event(|event| matches!(event, Event::ReadBack { .. })).await;
         let Event::ReadBack { holders, .. } = event else { panic!("only ReadBack events match: {event:?}") };

@@ -303,7 +303,7 @@ async fn peer_without_known_address_is_looked_up_unless_queries_are_paused() {
     }
 
     node.run_ok("resume").await;
-    assert_contains(&node.run_ok(&format!("ping {peer}")).await, ". Its address was found by a lookup");
+    node.assert_succeeds(&format!("ping {peer}"), ". Its address was found by a lookup").await;
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -466,8 +466,7 @@ async fn direct_request_retries_after_immediate_disconnect() {
 
     let mut node = NodeHarness::start().await;
     let address = format!("/ip4/127.0.0.1/tcp/{proxy_port}/p2p/{}", remote.state.session.peer);
-    let output = node.run_ok(&format!("ping {address}")).await;
-    assert!(output.contains("round trips"), "{output}");
+    node.assert_succeeds(&format!("ping {address}"), "round trips").await;
 }
 
 /// Starts a proxy that closes its first connection and forwards the second to `target_port`. Returns the proxy's port.

@@ -94,14 +94,12 @@ async fn real_nodes_hold_acknowledged_records() {
         assert!(!output.contains("unreachable"), "{line}: {output}");
     }
 
-    let output = publisher.run_ok("closest place").await;
-    assert!(output.contains("3 found"), "{output}");
+    publisher.assert_succeeds("closest place", "3 found").await;
     let mut by_distance = peer_ids[1..].to_vec();
     by_distance.sort_by_key(|peer| Position::from_peer(peer).distance(&key("place").position()));
     assert_eq!(last_query(publisher).outcome.closest, by_distance);
 
-    let output = publisher.run_ok("bootstrap").await;
-    assert!(output.contains("3 peers in the routing table"), "{output}");
+    publisher.assert_succeeds("bootstrap", "3 peers in the routing table").await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -248,16 +246,14 @@ async fn large_response_is_accepted_but_large_request_is_refused() {
     let response = encode_message(GET_PROVIDERS, &providers);
     assert!(response.len() > 2 * ONE_MIB, "{} bytes", response.len());
     let peer = start_peer_with_response(GET_PROVIDERS, response).await;
-    let output = network.node.run_ok(&format!("ask {}/p2p/{} film", peer.address, peer.peer)).await;
-    assert!(output.contains("15000 providers"), "{output}");
+    network.node.assert_succeeds(&format!("ask {}/p2p/{} film", peer.address, peer.peer), "15000 providers").await;
 
     // A query accepts one too.
     let response =
         encode_message(GET_VALUE, &[encode_field(RECORD_FIELD, encode_record(b"film", &vec![b'x'; 3 * ONE_MIB]))]);
     let peer = start_peer_with_response(GET_VALUE, response).await;
     network.node.run(&format!("add {} {}", peer.peer, peer.address)).await;
-    let output = network.node.run_ok("get film").await;
-    assert!(output.contains("found at 1 peer"), "{output}");
+    network.node.assert_succeeds("get film", "found at 1 peer").await;
 
     // A request of that size gets no response.
     let node = NodeHarness::start_in_memory(|_| {}).await;
@@ -293,8 +289,7 @@ async fn crawl_reaches_peer_behind_silent_addresses() {
         node.run_ok(&format!("add {peer} {address}")).await;
     }
 
-    let output = node.run_ok("crawl").await;
-    assert!(output.contains("1 peer found, 1 reached"), "{output}");
+    node.assert_succeeds("crawl", "1 peer found, 1 reached").await;
 }
 
 #[tokio::test(flavor = "multi_thread")]

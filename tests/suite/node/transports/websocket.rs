@@ -73,8 +73,7 @@ async fn values_are_exchanged_over_websocket() {
         reader.run_ok(&format!("{command} {}", holder.address())).await;
     }
     reader.wait_for_table_size(1).await;
-    let output = reader.run_ok("get greeting").await;
-    assert!(output.contains("hello"), "{output}");
+    reader.assert_succeeds("get greeting", "hello").await;
 }
 
 #[test]
@@ -285,8 +284,7 @@ mod slow {
         node.run_ok(&format!("dial {}", bridge.address())).await;
         node.wait_for_table_size(1).await;
 
-        let output = node.run_ok(&format!("closest {peer}")).await;
-        assert!(output.contains("Target peer found at /ip4/127.0.0.1/tcp/"), "{output}");
+        node.assert_succeeds(&format!("closest {peer}"), "Target peer found at /ip4/127.0.0.1/tcp/").await;
 
         let output = node.run_ok("crawl").await;
         let recent_events: Vec<_> = node.events.iter().rev().take(9).collect();
