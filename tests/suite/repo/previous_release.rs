@@ -68,6 +68,7 @@ fn classic_commands_and_an_overwrite_work_both_ways() {
         let mut bob = Node::start_beside(&mut alice, second, dir.path(), &[]);
         assert_eq!(alice.run("PUT color red"), "ok: put color: acknowledged by 1 of 1 peer");
         assert_eq!(bob.run("GET color"), "ok: get color: red");
+        assert_contains(&bob.run(&format!("ask {} color", alice.id())), "red");
         assert_starts_with(&alice.run("PUT_PROVIDER film"), "ok: provide film: told 1 peer");
         assert_starts_with(&bob.run("GET_PROVIDERS film"), "ok: providers film: 1 peer");
         assert_contains(&bob.process.read_line(), alice.id());

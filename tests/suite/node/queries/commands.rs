@@ -57,17 +57,6 @@ async fn value_in_demo_network_is_stored_and_found() {
 }
 
 #[tokio::test]
-async fn classic_commands_on_isolated_node_report_missing_peers() {
-    let mut node = NodeHarness::start().await;
-    node.assert_fails("GET 123", "get 123: not found…No peers…`dial`").await;
-    node.assert_fails("PUT 123 123456789", "put 123: kept here only…No peers…value will be sent").await;
-    node.assert_succeeds("GET 123", "get 123: 123456789 (found here").await;
-    node.assert_fails("PUT_PROVIDER 234", "provide 234: noted here only…No peers…announcement will be sent").await;
-    node.assert_fails("GET 234", "get 234: not found…No peers").await;
-    node.assert_succeeds("GET_PROVIDERS 234", "providers 234: this peer (").await;
-}
-
-#[tokio::test]
 async fn connected_nodes_exchange_values_and_providers() {
     let mut alice = NodeHarness::start().await;
     let mut bob = NodeHarness::join(&[&alice], |_| {}).await;

@@ -21,7 +21,7 @@ use crate::common::{
 const COMMANDS: [&str; 7] =
     ["GET 123", "PUT 123", "PUT 123 123456789", "GET 123", "PUT_PROVIDER 234", "GET_PROVIDERS 234", "GET 234"];
 const ALONE: [&str; 7] = [
-    "✗ get 123: not found…No peers",
+    "✗ get 123: not found…No peers…`dial`",
     "✗ put: missing value (usage: put KEY VALUE)",
     "✗ put 123: kept here only…No peers…will be sent",
     "! get 123: 123456789 (found here",
