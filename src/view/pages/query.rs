@@ -47,7 +47,9 @@ pub(crate) fn title(scene: &Scene, id: QueryId) -> Vec<Part> {
             expendability: 1,
             spans: vec![query_status::glyph(scene, query), Span::styled(name, theme.strong)],
         });
-        title.extend(query.kad_id().filter(|_| scene.state.is_tapped()).map(|id| part(2, id, theme.quiet)));
+        if scene.state.is_tapped() {
+            title.extend(query.kad_id().map(|id| part(2, id, theme.quiet)));
+        }
         let summary = query_status::summary(scene, query);
         if !summary.is_empty() {
             title.push(part(3, summary, theme.quiet));

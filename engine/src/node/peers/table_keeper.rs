@@ -155,8 +155,11 @@ impl Peers {
         let Some(keeper) = &mut self.table_keeper else { return };
         let is_second = keeper.second_dials.remove(&id);
         let DialError::Transport(attempts) = error else { return };
+        if ctx.swarm.is_connected(&peer) {
+            return;
+        }
         // kad has already removed the failed addresses, except that it always keeps the last one.
-        let Some(remaining) = table::addresses(ctx, &peer).filter(|_| !ctx.swarm.is_connected(&peer)) else { return };
+        let Some(remaining) = table::addresses(ctx, &peer) else { return };
 
         let addresses: Vec<_> = attempts.iter().map(|(address, _)| strip_peer_id(address.clone())).collect();
         let all_tried = remaining.into_iter().all(|address| addresses.contains(&strip_peer_id(address)));

@@ -85,8 +85,10 @@ impl State {
 
     /// Lists a peer's record that a tapped program has refused. kad does not say why.
     pub(in crate::state) fn detect_program_refusal(&mut self, rpc: &Rpc, now: Timestamp) {
-        let is_refusal = rpc.reply == Some(Reply::Refused) && self.is_tapped();
-        let Some(key) = rpc.key.as_ref().filter(|_| is_refusal) else { return };
+        if rpc.reply != Some(Reply::Refused) || !self.is_tapped() {
+            return;
+        }
+        let Some(key) = &rpc.key else { return };
         let failure = Failure::Other("the store may be full".to_owned());
         self.records.refused(key, rpc.kind == RpcKind::PutValue, rpc.peer, &failure, now);
 

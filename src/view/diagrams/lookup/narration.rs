@@ -79,8 +79,10 @@ fn result_and_reason(scene: &Scene, query: &Query, lookup: &Lookup) -> Vec<Span<
 
     // A slow lookup is not why a store has failed.
     let has_failed_to_store = has_failed && query.store_requests > 0;
-    let explanation = match cause::explain_delay(scene, query, lookup).filter(|_| !has_failed_to_store) {
-        Some(delay) if scene.state.paused.is_none() && !breaks_rule(scene, query) => Span::styled(delay, theme.strong),
+    let explanation = match cause::explain_delay(scene, query, lookup) {
+        Some(delay) if !has_failed_to_store && scene.state.paused.is_none() && !breaks_rule(scene, query) => {
+            Span::styled(delay, theme.strong)
+        }
         _ => progress(scene, query, lookup),
     };
     headline.map(|headline| Span::styled(headline, style)).into_iter().chain([explanation]).collect()

@@ -83,10 +83,12 @@ fn title(scene: &Scene, peer: &Peer) -> Vec<Part> {
 fn write_connection(page: &mut PageWriter, scene: &Scene, peer: &Peer) {
     let Scene { theme, now, .. } = *scene;
     // A snapshot does not say how old its connections are.
-    let when = |time| match scene.ui.playback().filter(|_| scene.state.snapshot_at == Some(time)) {
-        Some(playback) if playback.source_name.is_some() => "before this viewer attached".to_owned(),
-        Some(_) => "before the recording began".to_owned(),
-        None => text::format_ago(time, now),
+    let when = |time| match scene.ui.playback() {
+        Some(playback) if scene.state.snapshot_at == Some(time) => match playback.source_name {
+            Some(_) => "before this viewer attached".to_owned(),
+            None => "before the recording began".to_owned(),
+        },
+        _ => text::format_ago(time, now),
     };
     let status = match (peer.status, &peer.last_failure, peer.connected_at) {
         (PeerStatus::Connected, _, Some(at)) if peer.direction == Some(Direction::In) => {

@@ -3,8 +3,8 @@ use std::collections::HashSet;
 use super::*;
 use crate::testing::peer;
 
-const SMALL: u8 = 20;
-const LARGE: u8 = 100;
+const SMALL_TABLE: u8 = 20;
+const LARGE_TABLE: u8 = 100;
 
 #[derive(Default)]
 struct FakeTable {
@@ -114,7 +114,7 @@ fn second_dial(number: u8) -> Vec<Action> {
 
 #[test]
 fn large_table_is_checked_every_15_to_25_seconds() {
-    let mut node = Node::with_entries(SMALL + 1);
+    let mut node = Node::with_entries(SMALL_TABLE + 1);
     let times: Vec<u64> = (1..=3_600).filter(|_| !node.wait(1).is_empty()).collect();
     let gaps: HashSet<u64> = times.windows(2).map(|pair| pair[1] - pair[0]).collect();
     assert!(gaps.iter().all(|gap| (15..=25).contains(gap)), "{gaps:?}");
@@ -123,34 +123,34 @@ fn large_table_is_checked_every_15_to_25_seconds() {
 
 #[test]
 fn small_paused_and_offline_tables_get_no_routine_checks() {
-    let mut paused = Node::with_entries(LARGE);
+    let mut paused = Node::with_entries(LARGE_TABLE);
     paused.table.is_paused = true;
-    let mut offline = Node::with_entries(LARGE);
+    let mut offline = Node::with_entries(LARGE_TABLE);
     offline.table.is_offline = true;
 
-    for mut node in [Node::with_entries(SMALL), paused, offline] {
+    for mut node in [Node::with_entries(SMALL_TABLE), paused, offline] {
         assert_eq!(node.wait(600), []);
     }
 }
 
 #[test]
 fn check_goes_to_the_stalest_unconnected_entry() {
-    let mut node = Node::with_entries(LARGE);
+    let mut node = Node::with_entries(LARGE_TABLE);
     node.table.is_paused = true;
-    for number in (1..=LARGE).rev() {
+    for number in (1..=LARGE_TABLE).rev() {
         node.hear_from(number);
         node.wait(1);
     }
     node.table.is_paused = false;
-    node.table.connected.insert(peer(LARGE));
-    node.fail(LARGE - 1, Failure::ClosedThere);
+    node.table.connected.insert(peer(LARGE_TABLE));
+    node.fail(LARGE_TABLE - 1, Failure::ClosedThere);
 
-    assert_eq!(node.wait(50)[..2], checks([LARGE - 2, LARGE - 3]));
+    assert_eq!(node.wait(50)[..2], checks([LARGE_TABLE - 2, LARGE_TABLE - 3]));
 }
 
 #[test]
 fn closed_port_earns_three_checks_after_the_next_response() {
-    for size in [SMALL, LARGE] {
+    for size in [SMALL_TABLE, LARGE_TABLE] {
         let mut node = Node::with_entries(size);
         node.hear_from(0);
         assert_eq!(node.fail(1, Failure::Refused), eviction(1));
@@ -175,7 +175,7 @@ fn checks_lapse_if_no_entry_is_stale() {
 
 #[test]
 fn closed_port_needs_a_recent_response_from_another_peer() {
-    let mut node = Node::with_entries(SMALL);
+    let mut node = Node::with_entries(SMALL_TABLE);
     assert_eq!(node.fail(1, Failure::Refused), [], "no other peer was ever reached");
     node.hear_from(0);
     assert_eq!(node.fail(1, Failure::ClosedThere), [], "the peer is alive, but busy");
@@ -188,7 +188,7 @@ fn closed_port_needs_a_recent_response_from_another_peer() {
 
 #[test]
 fn small_table_evicts_a_silent_entry_at_the_next_response() {
-    let mut node = Node::with_entries(SMALL);
+    let mut node = Node::with_entries(SMALL_TABLE);
     node.hear_from(0);
     assert_eq!(node.fail(1, Failure::TimedOut), [], "the network may have gone down");
     assert_eq!(node.hear_from(0), [eviction(1), checks(2..=4)].concat());
@@ -204,7 +204,7 @@ fn small_table_evicts_a_silent_entry_at_the_next_response() {
 
 #[test]
 fn large_table_evicts_a_silent_entry_after_a_second_dial() {
-    let mut node = Node::with_entries(LARGE);
+    let mut node = Node::with_entries(LARGE_TABLE);
     node.fail(1, Failure::TimedOut);
     assert_eq!(node.hear_from(0), [second_dial(1), checks(2..=4)].concat());
 
@@ -215,7 +215,7 @@ fn large_table_evicts_a_silent_entry_after_a_second_dial() {
 
 #[test]
 fn dial_from_the_outage_does_not_count_as_the_second() {
-    let mut node = Node::with_entries(LARGE);
+    let mut node = Node::with_entries(LARGE_TABLE);
     node.fail(1, Failure::TimedOut);
     node.hear_from(0);
     node.fail(1, Failure::TimedOut);
@@ -227,8 +227,8 @@ fn failed_addresses_are_dialed_until_the_peer_responds() {
     let address = |text: &str| text.parse::<Multiaddr>().expect("a multiaddr");
     let docker = address("/ip4/172.17.0.1/tcp/4001");
     let both = vec![docker.clone(), address("/ip4/10.0.0.5/tcp/4001")];
-    let mut node = Node::with_entries(LARGE);
-    node.table.connected = (2..=LARGE).map(peer).collect();
+    let mut node = Node::with_entries(LARGE_TABLE);
+    node.table.connected = (2..=LARGE_TABLE).map(peer).collect();
     for addresses in [both.clone(), vec![docker]] {
         node.liveness.on_dial_failed(FailedDial { addresses, ..failed_dial(1, Failure::Unreachable) }, node.now);
     }
@@ -241,7 +241,7 @@ fn failed_addresses_are_dialed_until_the_peer_responds() {
 
 #[test]
 fn large_table_rejoins_once_it_has_opened_a_connection() {
-    let mut node = Node::with_entries(LARGE);
+    let mut node = Node::with_entries(LARGE_TABLE);
     node.open_connection();
     assert_eq!(node.request_rejoin(), checks(1..=3));
     assert_eq!(node.request_rejoin(), []);
@@ -254,7 +254,7 @@ fn large_table_rejoins_once_it_has_opened_a_connection() {
 
 #[test]
 fn at_most_one_rejoin_starts_per_minute() {
-    for size in [SMALL, LARGE] {
+    for size in [SMALL_TABLE, LARGE_TABLE] {
         let mut node = Node::with_entries(size);
         assert!([node.request_rejoin(), node.open_connection()].concat().contains(&Action::Rejoin));
         assert!(![node.request_rejoin(), node.open_connection(), node.wait(59)].concat().contains(&Action::Rejoin));
@@ -264,7 +264,7 @@ fn at_most_one_rejoin_starts_per_minute() {
 
 #[test]
 fn small_table_rejoins_as_soon_as_it_is_online_and_running() {
-    let mut node = Node::with_entries(SMALL);
+    let mut node = Node::with_entries(SMALL_TABLE);
     node.table.is_offline = true;
     assert_eq!(node.request_rejoin(), []);
     node.table.is_offline = false;
@@ -276,7 +276,7 @@ fn small_table_rejoins_as_soon_as_it_is_online_and_running() {
 
 #[test]
 fn small_table_rejoins_again_for_a_new_address_if_it_has_reached_nobody() {
-    let mut node = Node::with_entries(SMALL);
+    let mut node = Node::with_entries(SMALL_TABLE);
     node.liveness.rejoin.on_address_change(true);
     assert_eq!(node.poll(), [], "no address was lost");
     node.liveness.rejoin.on_address_change(false);
@@ -290,11 +290,11 @@ fn small_table_rejoins_again_for_a_new_address_if_it_has_reached_nobody() {
 #[test]
 fn query_that_mostly_fails_requests_a_rejoin_in_a_large_table() {
     let cases = [
-        (LARGE, 2, 10, true),
-        (LARGE, 0, 9, false),
-        (LARGE, 3, 12, false),
-        (LARGE, 3, 13, true),
-        (SMALL, 0, 20, false),
+        (LARGE_TABLE, 2, 10, true),
+        (LARGE_TABLE, 0, 9, false),
+        (LARGE_TABLE, 3, 12, false),
+        (LARGE_TABLE, 3, 13, true),
+        (SMALL_TABLE, 0, 20, false),
     ];
     for (size, responses, failures, rejoins) in cases {
         let mut node = Node::with_entries(size);
