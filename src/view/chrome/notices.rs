@@ -45,7 +45,7 @@ pub(super) fn draw(canvas: &mut Canvas, area: Rect, frame: Option<Rect>, scene: 
         (Some(turnover), _) if has_spare_row(scene, area) => draw_messages(canvas, area, scene, Some(turnover)),
         (Some(turnover), Some(frame)) => {
             let line = turnover.to_line(scene, area.width.saturating_sub(2).into());
-            frame::print_on_border(canvas, frame, frame.x + 1, frame.bottom() - 1, line.spans);
+            frame::replace_legend(canvas, frame, line.spans);
             draw_messages(canvas, area, scene, None);
         }
         (turnover, _) => draw_messages(canvas, area, scene, turnover.filter(is_newest)),

@@ -246,6 +246,24 @@ pub(crate) fn print_on_border(canvas: &mut Canvas, frame: Rect, x: u16, y: u16, 
     canvas.print(padded(frame), x, y, &spans);
 }
 
+/// Writes text into the bottom border of a frame, and erases the rest of any legend that it covers.
+pub(crate) fn replace_legend(canvas: &mut Canvas, frame: Rect, spans: Vec<Span>) {
+    let y = frame.bottom() - 1;
+    let end = frame.x + 3 + to_u16(spans.iter().map(Span::width).sum());
+    print_on_border(canvas, frame, frame.x + 1, y, spans);
+
+    let buffer = canvas.frame.buffer_mut();
+    let Some(mut rule) = buffer.cell((frame.x, y)).cloned() else { return };
+    rule.set_symbol(if rule.symbol() == "┗" { "━" } else { "─" });
+    for x in end..padded(frame).right() {
+        // A single rule can be one of the legend's glyphs.
+        if buffer[(x, y)] == rule && buffer[(x + 1, y)] == rule {
+            break;
+        }
+        buffer[(x, y)] = rule.clone();
+    }
+}
+
 /// Writes a legend and a scroll hint into the bottom border of a frame.
 pub(crate) fn draw_legend(canvas: &mut Canvas, area: Rect, scene: &Scene, legend: &Legend, overflow: Overflow) {
     legend.register(canvas, area);

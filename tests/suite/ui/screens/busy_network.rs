@@ -94,6 +94,17 @@ fn line_about_peers_stands_among_the_results_in_time_order() {
 }
 
 #[test]
+fn line_about_peers_leaves_no_part_of_a_legend_on_the_border() {
+    let mut world = class();
+    add_result(&mut world, 70.0, "pong");
+    crash(&mut world, 71.0, 1);
+    world.press(KeyCode::F(6));
+
+    let screen = world.screen(147, 15);
+    assert!(line_with(&screen, "✗ lost").trim_end_matches(['─', '╯']).ends_with("refused "), "{screen}");
+}
+
+#[test]
 fn line_about_peers_has_the_newest_change_for_30_seconds() {
     let mut world = class().with_pane(Pane::Requests);
     crash(&mut world, 70.0, 1);
