@@ -47,8 +47,9 @@ fn node_drops_a_viewer_that_stops_reading() {
 #[test]
 fn script_waits_for_a_history_that_arrives_slowly() {
     let server = Server::start(&[]);
-    let slow_link =
-        r#""$0" attach --lines "$1" | { for _ in 1 2 3 4; do read -r l; printf '%s\n' "$l"; sleep 1; done; cat; }"#;
+    // After the first event, 20 blanks take four seconds to arrive.
+    let slow_link = r#""$0" attach --lines "$1" |
+        { read -r line; printf '%s\n' "$line"; for _ in $(seq 20); do printf ' '; sleep 0.2; done; cat; }"#;
     let mut attach = kadscope();
     attach.args(["attach", "--timeout", "3s", "-c", "id", "--", "sh", "-c", slow_link, KADSCOPE_BIN, &server.socket()]);
     let output = attach.run_to_end().expect("failed to start");
