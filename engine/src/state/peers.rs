@@ -385,8 +385,9 @@ impl Peers {
                 // Nobody redials such a peer, so nothing would ever end its silence.
                 _ if !peer.is_in_table => None,
                 Failure::TimedOut => Some(now),
-                // A silent peer stays silent, because old recordings report a QUIC timeout as a close by the peer.
-                Failure::ClosedThere => peer.failed_at,
+                // A silent peer stays silent. Old recordings report a QUIC timeout as a close by the peer, and on a
+                // LAN, the kernel may report a dead host as unreachable instead.
+                Failure::ClosedThere | Failure::Unreachable => peer.failed_at,
                 _ => None,
             };
             peer.last_failure = Some(failure);

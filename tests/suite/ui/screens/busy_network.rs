@@ -302,6 +302,17 @@ fn ipfs_server_suggests_only_what_works_and_can_be_typed() {
 }
 
 #[test]
+fn silent_peer_stays_silent_when_its_connection_breaks() {
+    for failure in [Failure::TimedOut, Failure::Unreachable, Failure::ClosedThere] {
+        let mut world = class();
+        change(&mut world, 1.0, 1, Change::Inserted, ChangeCause::Announced);
+        world.apply(70.0, NodeEvent::PingFailed { peer: id(1) });
+        world.apply(75.0, NodeEvent::Disconnected { peer: id(1), failure });
+        assert_shows(line_with(&pane(&world, Pane::Peers), "uma"), "∅");
+    }
+}
+
+#[test]
 fn full_bucket_says_that_peers_are_silent() {
     let mut world = World::new(SessionInfo { k: 2, ..SessionInfo::new(id(0)) });
     let far: Vec<u16> = (1..20).filter(|number| world.cpl(&id(*number)) == 0).take(2).collect();
