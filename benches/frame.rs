@@ -217,6 +217,19 @@ fn peer_list(criterion: &mut Criterion) {
     group.finish();
 }
 
+fn named_peers(criterion: &mut Criterion) {
+    let mut fixture = node_with_peers(5_000);
+    let peers: Vec<PeerId> = fixture.state.peers.iter().map(|peer| peer.id).collect();
+    for (number, peer) in peers.into_iter().enumerate() {
+        let agent = format!("kadscope/0.1.0 name=user{number}");
+        fixture.apply(NodeEvent::Identified { peer, agent, protocols: Vec::new(), addresses: Vec::new() });
+    }
+
+    let mut group = frame_group(criterion, 20);
+    group.bench_function("5000 named peers", |bencher| bencher.iter(|| fixture.draw(&Ui::default())));
+    group.finish();
+}
+
 /// Measures the maps, a lookup and the list of nodes in a large demo network.
 fn demo_network(criterion: &mut Criterion) {
     let mut group = frame_group(criterion, 50);
@@ -384,5 +397,5 @@ fn connected(peer: PeerId) -> Event {
     Event::Node(NodeEvent::Connected { peer, direction: Direction::Out, address })
 }
 
-criterion_group!(benches, peer_list, demo_network, crawl, longest_lock, long_texts, freezing);
+criterion_group!(benches, peer_list, named_peers, demo_network, crawl, longest_lock, long_texts, freezing);
 criterion_main!(benches);
