@@ -11,6 +11,7 @@ pub mod diagnosis;
 pub mod filter;
 mod find;
 mod history;
+mod name_index;
 pub mod notices;
 pub mod peers;
 pub mod queries;
@@ -22,7 +23,7 @@ pub mod traffic;
 pub use apply::address_sort_key;
 pub use demo::DemoNetwork;
 pub use diagnosis::{firewall::FirewallDiagnosis, program::ProgramReport};
-pub use find::{parse_command, resolve_peer_name};
+pub use find::{NameUse, parse_command, resolve_peer_name};
 pub use notices::{Notice, Notices};
 pub use peers::{Peer, PeerStatus, Peers, buckets::Buckets, mdns::MdnsState};
 pub use queries::{

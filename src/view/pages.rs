@@ -38,6 +38,7 @@ use kadscope_engine::{command::Listing, event::RecordKind};
 const MAX_KEY_WIDTH: usize = 60;
 
 pub(super) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene, page: &Page) {
+    let scene = &scene.with_ids();
     canvas.add_click_target(area, ClickTarget::Page);
     let has_focus = !scene.ui.focus().is_at_prompt();
     let mut title = title(scene, page);

@@ -32,7 +32,7 @@ pub(super) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene, pane: Pane) {
         }
         Pane::Nodes => nodes::draw(canvas, area, scene),
         Pane::Records => records::draw(canvas, area, scene),
-        Pane::Requests => requests::draw(canvas, area, scene),
+        Pane::Requests => requests::draw(canvas, area, &scene.with_ids()),
     }
 }
 

@@ -37,6 +37,8 @@ pub struct Scene<'a> {
     pub(super) hides: Hidden,
     /// The panes or the figure that a caption refers to.
     pub(super) spotlight: Option<Spotlight>,
+    /// Whether every peer is shown with its ID, even if its name could stand alone.
+    pub(super) shows_ids: bool,
     /// Whether the frame is saved as text, which loses its styles.
     pub(super) is_text_capture: bool,
 }
@@ -51,8 +53,14 @@ impl<'a> Scene<'a> {
             now,
             hides: Hidden::new(state, demo, ui),
             spotlight: ui.spotlight(state),
+            shows_ids: false,
             is_text_capture: false,
         }
+    }
+
+    /// Returns the scene for a part of the screen in which the user looks up IDs, such as a page.
+    pub(super) fn with_ids(&self) -> Self {
+        Self { shows_ids: true, ..*self }
     }
 
     pub(super) fn shows_color(&self) -> bool {

@@ -16,6 +16,31 @@ pub fn is_confusable(left: &str, right: &str) -> bool {
     left != right && !both_ascii && visual_skeleton(left) == visual_skeleton(right)
 }
 
+/// Maps the names that a reader could take for each other to the same string.
+///
+/// Unlike a key, a name is read as a word. So case, accents and punctuation do not count, and `1`, `l` and `I` are the
+/// same letter.
+pub fn appearance(name: &str) -> String {
+    // A capital and its small letter can have different lookalikes.
+    let lowercase = if name.is_ascii() {
+        name.to_ascii_lowercase()
+    } else {
+        visual_skeleton(&visual_skeleton(name).to_lowercase())
+    };
+
+    let mut result = String::with_capacity(lowercase.len());
+    for c in lowercase.chars().filter(|c| c.is_alphanumeric()) {
+        match c {
+            '0' => result.push('o'),
+            '1' | 'i' => result.push('l'),
+            'm' => result.push_str("rn"),
+            _ => result.push(c),
+        }
+    }
+    // Nothing else tells two emoji apart.
+    if result.is_empty() { lowercase } else { result }
+}
+
 /// Searches `haystack` for a lookalike of `needle`, and returns the rest of `haystack` from the match on. Returns
 /// `None` if `haystack` contains `needle` itself.
 pub fn find_confusable<'a>(needle: &str, haystack: &'a str) -> Option<&'a str> {
@@ -78,6 +103,11 @@ fn is_invisible(c: char) -> bool {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn names_without_letters_differ() {
+        assert_ne!(appearance("🐱"), appearance("🐶"));
+    }
 
     #[test]
     fn confusable_strings_are_detected_and_described() {

@@ -10,8 +10,7 @@ use std::{
     time::Duration,
 };
 
-use super::Buckets;
-use super::HashMap;
+use super::{Buckets, HashMap, name_index::NameIndex};
 use crate::{
     dht::{Distance, Failure, Multiaddr, PeerId, Position, Timestamp, agent::Agent},
     event::{CrawlCounts, CrawlEnd, CrawlPlan, CrawlSummary, Event, VisitedPeer},
@@ -53,6 +52,7 @@ pub struct Crawl {
     pub changes: Option<CrawlChanges>,
     /// The index of each peer in `peers`.
     indices: HashMap<PeerId, u32>,
+    pub(super) by_name: NameIndex,
 }
 
 /// What a crawl has learned about one peer.
@@ -251,6 +251,7 @@ impl Crawl {
             protocols: Interner::default(),
             changes: None,
             indices: HashMap::default(),
+            by_name: NameIndex::default(),
         }
     }
 
@@ -366,7 +367,9 @@ impl Crawl {
         };
         entry.address.clone_from(&report.address);
         entry.agent = agent;
-        entry.name = reported.and_then(|agent| agent.name).map(Into::into);
+        let name = reported.and_then(|agent| agent.name);
+        self.by_name.rename(entry.peer, entry.name.as_deref(), name.as_deref());
+        entry.name = name.map(Into::into);
         entry.protocols = protocols;
         entry.table = table;
         entry.failure = report.failure.clone().map(Box::new);

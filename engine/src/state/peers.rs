@@ -19,13 +19,14 @@ use std::{
     time::Duration,
 };
 
-use super::HashMap;
+use super::{HashMap, name_index::NameIndex};
 use crate::{
     command::MIN_PEER_SUFFIX_LEN,
     dht::{
         AgentQuirks, Bucket, Direction, Failure, GREETING_DELAY, Multiaddr, PeerId, Position, Timestamp, Via,
         agent::Agent, has_said_goodbye,
     },
+    format::confusable::appearance,
 };
 pub(super) use peer::{LEFT, is_goodbye};
 use peer::{Role, Standing, serves_other_dht};
@@ -42,11 +43,11 @@ const MAX_PROTOCOLS: usize = 64;
 /// Agent and protocol names from other peers are truncated to this length.
 const MAX_NAME_CHARS: usize = 120;
 
-/// The shortest suffix of a peer ID that is accepted as the peer's name.
+/// The end of the [`appearance`] of a peer ID. It is as long as the shortest suffix that a command accepts.
 type IdSuffix = [u8; MIN_PEER_SUFFIX_LEN];
 
 fn id_suffix(id: &str) -> Option<IdSuffix> {
-    id.as_bytes().last_chunk().copied()
+    appearance(id).as_bytes().last_chunk().copied()
 }
 
 /// Defines the display order: connected peers first, then those announced by mDNS, then the closest. Peers that were
@@ -112,6 +113,7 @@ pub struct Peers {
     local_position: Position,
     by_id: HashMap<PeerId, Peer>,
     by_suffix: HashMap<IdSuffix, Vec<PeerId>>,
+    pub(super) by_name: NameIndex,
     order: BTreeSet<SortKey>,
     /// The hidden peers, starting with the one that has been hidden the longest.
     hidden: VecDeque<PeerId>,
@@ -127,6 +129,7 @@ impl Peers {
             local_position: Position::from_peer(&local_peer),
             by_id: HashMap::default(),
             by_suffix: HashMap::default(),
+            by_name: NameIndex::default(),
             order: BTreeSet::new(),
             hidden: VecDeque::new(),
             counts: PeerCounts::default(),
@@ -202,13 +205,20 @@ impl Peers {
 
     /// Returns the peer IDs that end with `suffix`. A suffix shorter than [`MIN_PEER_SUFFIX_LEN`] matches nothing.
     pub fn ids_with_suffix(&self, suffix: &str) -> impl Iterator<Item = PeerId> {
-        let candidates = id_suffix(suffix).and_then(|key| self.by_suffix.get(&key));
-        candidates
-            .into_iter()
-            .flatten()
-            .filter_map(|id| self.by_id.get(id))
-            .filter(move |peer| peer.base58_id.ends_with(suffix))
-            .map(|peer| peer.id)
+        let is_match = move |peer: &&Peer| suffix.len() >= MIN_PEER_SUFFIX_LEN && peer.base58_id.ends_with(suffix);
+        self.with_similar_suffix(suffix).filter(is_match).map(|peer| peer.id)
+    }
+
+    /// Returns whether a name looks like the end of the ID of this node or a peer.
+    pub(super) fn has_id_like(&self, name: &str) -> bool {
+        let suffix = appearance(name);
+        let is_alike = |id: &str| suffix.len() >= MIN_PEER_SUFFIX_LEN && appearance(id).ends_with(&suffix);
+        is_alike(&self.local_peer.to_base58()) || self.with_similar_suffix(name).any(|peer| is_alike(&peer.base58_id))
+    }
+
+    fn with_similar_suffix(&self, text: &str) -> impl Iterator<Item = &Peer> {
+        let candidates = id_suffix(text).and_then(|key| self.by_suffix.get(&key));
+        candidates.into_iter().flatten().filter_map(|id| self.by_id.get(id))
     }
 
     /// Returns the first [`MAX_FILTERED_PEERS`] peers in display order.
@@ -472,10 +482,13 @@ impl Peers {
         dht_protocol: &str,
         now: Timestamp,
     ) -> bool {
+        let quirks = AgentQuirks::from_agent(&agent);
+        let Agent { program, name } = agent.into();
+        let old_name = self.by_id.get(&id).and_then(|peer| peer.name.as_deref());
+        self.by_name.rename(id, old_name, name.as_deref());
+
         self.upsert(id, now, |peer| {
             peer.sources.insert(Via::Identify);
-            let quirks = AgentQuirks::from_agent(&agent);
-            let Agent { program, name } = agent.into();
             peer.agent = Some(truncate_name(program));
             peer.name = name;
             peer.identified_at = Some(now);
@@ -630,6 +643,7 @@ impl Peers {
     fn remove(&mut self, id: PeerId) {
         let Some(peer) = self.by_id.remove(&id) else { return };
         self.unindex(peer.classify());
+        self.by_name.rename(id, peer.name.as_deref(), None);
 
         if let Some(suffix) = id_suffix(&peer.base58_id)
             && let Some(ids) = self.by_suffix.get_mut(&suffix)

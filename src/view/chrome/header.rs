@@ -143,7 +143,7 @@ fn facts(scene: &Scene, width: usize, address: Option<String>) -> Vec<Part> {
     let session = &state.session;
     let quiet = |expendability: u8, text: String| part(expendability, text, theme.quiet);
 
-    let mut facts = vec![part(0, names::short(scene, &session.peer), theme.strong)];
+    let mut facts = vec![part(0, names::short(&scene.with_ids(), &session.peer), theme.strong)];
     if let Some(place) = ui.playback().and_then(|replay| replay.source_name.as_ref()) {
         facts.push(quiet(2, text::truncate_middle(&text::escape(place), MIN_PLACE_WIDTH.max(width / 3)).into_owned()));
     }

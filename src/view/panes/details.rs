@@ -15,6 +15,7 @@ use crate::{
 
 /// Explains the selected row of the Peers pane or the routing table, if one of them has the focus.
 pub(super) fn for_selection(scene: &Scene, width: u16) -> Option<Detail> {
+    let scene = &scene.with_ids();
     let Scene { state, demo, ui, .. } = *scene;
     let pane = ui.pane();
     // An explanation could give away the answer to a quiz.

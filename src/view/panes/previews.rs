@@ -18,7 +18,7 @@ use crate::{
             columns::{Column, Columns, KeyText},
             frame,
             line::part,
-            names,
+            names::{self, Label},
             request_status::{self, PeerNames},
             text,
         },
@@ -78,7 +78,7 @@ pub(super) fn draw(canvas: &mut Canvas, areas: &PaneAreas, scene: &Scene) {
         draw_records(canvas, areas.records, scene);
     }
     if !areas.requests.is_empty() {
-        draw_requests(canvas, areas.requests, scene);
+        draw_requests(canvas, areas.requests, &scene.with_ids());
     }
 }
 
@@ -99,10 +99,9 @@ fn draw_records(canvas: &mut Canvas, area: Rect, scene: &Scene) {
     let rows: Vec<&RecordEntry> =
         state.records.iter().take(usize::from(inside.height) - 1).map(|(_, record)| record).collect();
     let key = |record: &RecordEntry| state.key_label(&record.identity.key);
-    let origin = |record: &RecordEntry| match record.identity.provider().or(record.publisher).or(record.sender()) {
-        Some(peer) if peer == state.session.peer => "you".to_owned(),
-        Some(peer) => names::short(scene, &peer),
-        None => String::new(),
+    let origin = |record: &RecordEntry, width: usize| {
+        let peer = record.identity.provider().or(record.publisher).or(record.sender());
+        peer.map(|peer| Label::short_or_you(scene, &peer).fit(width)).unwrap_or_default()
     };
     let widest = |format: &dyn Fn(&RecordEntry) -> String| {
         let widths = rows.iter().map(|record| text::width(&format(record)));
@@ -111,7 +110,9 @@ fn draw_records(canvas: &mut Canvas, area: Rect, scene: &Scene) {
     let columns = Columns::<&RecordEntry>::styled(|record| records::record_style(scene, record))
         .with(Column::text("key").width(widest(&key)), |record, _| KeyText(key(record)))
         .with(Column::text("value").width(11).fill(), |record, width| records::format_content(scene, record, width))
-        .with(Column::text("from").width(widest(&origin)), |record, _| origin(record))
+        .with(Column::text("from").width(widest(&|record| origin(record, usize::MAX))), |record, width| {
+            origin(record, width)
+        })
         .with(Column::number("expires").width(8), |record, width| records::format_expiry(scene, record, width));
     draw_table(canvas, padded(inside), scene, &columns, &rows);
 }

@@ -114,7 +114,7 @@ pub(crate) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene) {
     let (legend, overflow) = match explained {
         Some(record) => {
             let list_note = window.overflow.hint().unwrap_or_default();
-            detail::detail(scene, record, padded(inside).width).draw(canvas, detail_area, scene, &list_note)
+            detail::detail(&scene.with_ids(), record, padded(inside).width).draw(canvas, detail_area, scene, &list_note)
         }
         None => (Legend::default(), window.overflow),
     };

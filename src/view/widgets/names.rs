@@ -1,13 +1,13 @@
 //! The names of peers and keys on the screen.
 
-use std::fmt;
+use std::{cell::OnceCell, fmt};
 
 use super::text;
 use crate::view::Scene;
 use kadscope_engine::{
     dht::{Key, PeerId, short_id},
     format::{Message, confusable::is_confusable, format_peer_count, list_names},
-    state::Query,
+    state::{NameUse, Query},
 };
 
 /// A sentence lists at most this many peers by name, and otherwise gives their number.
@@ -22,27 +22,37 @@ const MAX_CLAIMS_WIDTH: usize = 11;
 /// large network.
 const MAX_MEASURED_PEERS: usize = 256;
 
-/// What the screen calls a peer, such as `n7`, `YAFq56` or `YAFq56 (carol)`.
+/// What the screen calls a peer, such as `n7`, `YAFq56`, `carol` or `YAFq56 (carol)`.
 ///
-/// Any peer can claim any name, so the ID comes first and is never cut off.
+/// Any peer can claim any name. Unless the whole name can stand alone, the ID comes first and is never cut off.
 #[derive(Clone, Debug)]
 pub(crate) struct Label {
     pub(crate) id: String,
     pub(crate) claim: Option<String>,
+    pub(crate) name_use: NameUse,
 }
 
 impl Label {
-    /// Identifies a peer by its [`id`].
+    /// Identifies a peer by its name if that can stand alone, and otherwise by its [`id`].
     pub(crate) fn short(scene: &Scene, peer: &PeerId) -> Self {
-        Self { id: id(scene, peer), claim: claim(scene, peer).map(str::to_owned) }
+        let claim = claim(scene, peer);
+        let name_use = match claim.map_or(NameUse::BesideId, |name| scene.state.name_use(scene.demo, peer, name)) {
+            NameUse::Alone if scene.shows_ids => NameUse::InParentheses,
+            name_use => name_use,
+        };
+        Self { id: id(scene, peer), claim: claim.map(str::to_owned), name_use }
     }
 
     /// Like [`Self::short`], but calls this node "you".
     pub(crate) fn short_or_you(scene: &Scene, peer: &PeerId) -> Self {
         if *peer == scene.state.session.peer {
-            return Self { id: "you".to_owned(), claim: None };
+            return Self::plain("you".to_owned());
         }
         Self::short(scene, peer)
+    }
+
+    pub(crate) fn plain(id: String) -> Self {
+        Self { id, claim: None, name_use: NameUse::BesideId }
     }
 
     /// Identifies a peer by the name of its demo node, if any, and the end of its peer ID.
@@ -51,24 +61,41 @@ impl Label {
             Some(_) => format!("{} {}", id(scene, peer), short_id(peer)),
             None => short_id(peer),
         };
-        Self { id, claim: claim(scene, peer).map(str::to_owned) }
+        Self { claim: claim(scene, peer).map(str::to_owned), ..Self::plain(id) }
     }
 
     /// Like [`Self::full_unmarked`], but appends "(this node)" to the label of the local node.
     pub(crate) fn full(scene: &Scene, peer: &PeerId) -> Self {
         let label = Self::full_unmarked(scene, peer);
         if *peer == scene.state.session.peer {
-            return Self { id: format!("{} (this node)", label.id), claim: None };
+            return Self::plain(format!("{} (this node)", label.id));
         }
         label
     }
 
     pub(crate) fn width(&self) -> usize {
-        text::width(&self.id) + self.claim.as_deref().map_or(0, claim_width)
+        match &self.claim {
+            Some(name) if self.name_use == NameUse::Alone => text::width(name),
+            claim => text::width(&self.id) + claim.as_deref().map_or(0, claim_width),
+        }
+    }
+
+    /// Returns the name if it stands alone within `width` columns, and otherwise the ID.
+    pub(crate) fn word(&self, width: usize) -> &str {
+        self.name_alone(width).unwrap_or(&self.id)
+    }
+
+    fn name_alone(&self, width: usize) -> Option<&str> {
+        self.claim.as_deref().filter(|name| self.name_use == NameUse::Alone && text::width(name) <= width)
+    }
+
+    /// Returns the name if it stands alone within `width` columns, and otherwise the ID with as much of it as fits.
+    pub(crate) fn fit(&self, width: usize) -> String {
+        self.name_alone(width).map_or_else(|| self.fit_with_id(width), str::to_owned)
     }
 
     /// Returns the ID with as much of the claimed name as fits into `width` columns.
-    pub(crate) fn fit(&self, width: usize) -> String {
+    pub(crate) fn fit_with_id(&self, width: usize) -> String {
         let room = width.saturating_sub(text::width(&self.id) + claim_width(""));
         match &self.claim {
             Some(claim) if room >= text::width(claim).min(MIN_CLAIM_WIDTH) => {
@@ -85,41 +112,46 @@ impl fmt::Display for Label {
     }
 }
 
-/// A [`Label`] for a place where the name matters more than the ID. If both do not fit, it reads `(carol)`.
+/// A [`Label`] for a place where the name matters more than the ID. If both do not fit, it reads `(my laptop)`.
 pub(crate) struct NameFirst<'a> {
+    scene: Scene<'a>,
+    peer: PeerId,
     label: Label,
-    /// The names of other nodes that begin like this one.
-    similar_names: Vec<&'a str>,
+    /// The names of other nodes that begin like this one. They are searched for only if it has to be cut.
+    similar_names: OnceCell<Vec<&'a str>>,
 }
 
 impl<'a> NameFirst<'a> {
     pub(crate) fn new(scene: &Scene<'a>, peer: &PeerId, label: Label) -> Self {
-        let mut similar_names = Vec::new();
-        if let Some(claim) = &label.claim {
-            let others = scene.state.peers.names().filter(|(other, _)| other != peer).map(|(_, name)| name);
-            let names = others.chain(scene.state.name.as_deref());
-            similar_names.extend(names.filter(|name| look_alike(claim, name, MIN_CLAIM_WIDTH)));
-        }
-        Self { label, similar_names }
+        Self { scene: *scene, peer: *peer, label, similar_names: OnceCell::new() }
     }
 
     pub(crate) fn width(&self) -> usize {
         self.label.width()
     }
 
-    /// Fits the label into `width` columns. The ID stays if the name alone could be taken for another node's.
+    /// Fits the label into `width` columns. The ID stays if the name could be taken for something else.
     pub(crate) fn fit(&self, width: usize) -> String {
         let room = width.saturating_sub("()".len());
-        let can_stand_alone = |claim: &str| {
-            room >= text::width(claim).min(MIN_CLAIM_WIDTH)
-                && !self.similar_names.iter().any(|name| look_alike(claim, name, room))
-        };
         match &self.label.claim {
-            Some(claim) if self.width() > width && can_stand_alone(claim) => {
+            Some(claim) if self.width() > width && self.is_distinct(claim, room) => {
                 format!("({})", text::truncate(claim, room))
             }
             _ => self.label.fit(width),
         }
+    }
+
+    /// Returns whether the part of `claim` that fits into `room` columns identifies the peer.
+    fn is_distinct(&self, claim: &str, room: usize) -> bool {
+        let state = self.scene.state;
+        let find_similar = || {
+            let others = state.peers.names().filter(|(other, _)| *other != self.peer).map(|(_, name)| name);
+            others.chain(state.name.as_deref()).filter(|name| look_alike(claim, name, MIN_CLAIM_WIDTH)).collect()
+        };
+        let is_cut_alike =
+            || self.similar_names.get_or_init(find_similar).iter().any(|name| look_alike(claim, name, room));
+        self.label.name_use != NameUse::BesideId
+            && (text::width(claim) <= room || (room >= MIN_CLAIM_WIDTH && !is_cut_alike()))
     }
 }
 
@@ -214,10 +246,11 @@ pub(crate) fn with_this_node(scene: &Scene, nodes: &[PeerId], own_name: &str) ->
     }
 }
 
-/// Names the provider in a phrase about a provider record, such as "points to n7". The result is "you" or an ID if
-/// there is exactly one provider, and otherwise "a provider".
+/// Names the provider in a phrase about a provider record, such as "points to n7". The result is one word if there
+/// is exactly one provider, and otherwise "a provider".
 pub(crate) fn pointee(scene: &Scene, only_provider: Option<PeerId>) -> String {
-    only_provider.map_or_else(|| "a provider".to_owned(), |peer| Label::short_or_you(scene, &peer).id)
+    only_provider
+        .map_or_else(|| "a provider".to_owned(), |peer| Label::short_or_you(scene, &peer).word(usize::MAX).to_owned())
 }
 
 fn join_with_and(names: &[String]) -> String {

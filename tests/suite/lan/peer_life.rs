@@ -29,17 +29,13 @@ fn start_explorer(lan: &Lan, options: &[&str]) -> Terminal {
 struct Peer {
     process: Process,
     name: &'static str,
-    short_id: String,
 }
 
 impl Peer {
     fn join(lan: &Lan, host: usize, name: &'static str, explorer: &Terminal) -> Self {
         let process = lan.start(host, &["serve", "--name", name]);
-        let short_id = explorer.wait_for_value(&format!("{name} to join"), |screen| {
-            let (before, _) = screen.split_once(&format!(" ({name}) joined"))?;
-            Some(before.rsplit_once("← ")?.1.to_owned())
-        });
-        Self { process, name, short_id }
+        explorer.wait_for(&format!("← {name} joined"));
+        Self { process, name }
     }
 
     /// Waits until the peer has these glyphs in Peers, in Routing table and on the tree.
@@ -51,7 +47,7 @@ impl Peer {
 
     /// Waits until the peer's row in the lookup has this glyph and this result.
     fn wait_for_row(&self, explorer: &Terminal, glyph: char, result: &str) {
-        let label = format!("{glyph} {} ({})", self.short_id, self.name);
+        let label = format!("{glyph} {} ", self.name);
         explorer.wait_for_screen(&format!("{label} {result}"), |screen| {
             let mut rows = screen.lines().map(|line| line.chars().skip(LIST_WIDTH).collect::<String>());
             rows.any(|row| row.contains(&label) && row.contains(result))
@@ -61,14 +57,16 @@ impl Peer {
     fn glyph_in(&self, screen: &str, title: &str) -> Option<char> {
         let column = screen.lines().map(|line| line.chars().take(LIST_WIDTH).collect::<String>());
         let mut pane = column.skip_while(|line| !line.contains(title)).take_while(|line| !line.starts_with('╰'));
-        pane.find_map(|line| line.split_once(&self.short_id)?.0.trim_end().chars().last())
+        // In Peers, the ID stands between the glyph and the name.
+        let is_glyph = |c: &char| "●○∅×".contains(*c);
+        pane.find_map(|line| line.split_once(&format!(" {} ", self.name))?.0.chars().rfind(is_glyph))
     }
 
     fn leaf(&self, screen: &str) -> Option<char> {
         let rows: Vec<String> = screen.lines().map(|line| line.chars().skip(LIST_WIDTH).collect()).collect();
         rows.windows(2).find_map(|pair| {
             let start = pair[1].split_once(&format!(" {} ", self.name))?.0.chars().count() + 1;
-            pair[0].chars().skip(start).take(self.name.len()).find(|glyph| *glyph != ' ')
+            pair[0].chars().skip(start).take(self.name.len()).find(|glyph| "●○∅×■".contains(*glyph))
         })
     }
 
@@ -135,7 +133,7 @@ fn panes_agree_on_a_peer_that_joins_freezes_wakes_and_quits() {
     // A peer that quits any sooner was only a visitor, and leaves no trace.
     thread::sleep(GREETING_DELAY);
     carol.process.send_signal("TERM");
-    explorer.wait_for("(carol) left");
+    explorer.wait_for("← carol left");
     carol.wait_for_glyphs(&explorer, [Some('×'), None, Some('×')]);
     carol.wait_for_row(&explorer, '×', "now gone");
 }
@@ -163,7 +161,7 @@ fn peer_whose_bucket_is_full_joins_once() {
     rejected.wait_for_glyphs(&explorer, [Some('●'); 3]);
     let screen = explorer.contents();
     let (panes, _) = screen.split_once("╭ Command").expect("the window has a Command pane");
-    assert!(panes.matches(&format!("({}) joined", rejected.name)).count() <= 1, "{screen}");
+    assert!(panes.matches(&format!("← {} joined", rejected.name)).count() <= 1, "{screen}");
 }
 
 #[test]
@@ -204,7 +202,7 @@ mod slow {
 
         explorer.wait_for_screen("bob to be lost", |screen| {
             assert_ne!(bob.glyph_in(screen, "F2 Peers"), Some('○'), "{screen}");
-            screen.contains("(bob) became unreachable")
+            screen.contains("← bob became unreachable")
         });
         bob.wait_for_glyphs(&explorer, [Some('×'), None, Some('×')]);
         bob.wait_for_row(&explorer, '×', "no response");

@@ -16,6 +16,7 @@ mod lookups;
 mod main_screen;
 mod maps;
 mod mouse;
+mod names;
 mod narrow;
 mod networks;
 mod panel;

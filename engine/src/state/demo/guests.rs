@@ -5,9 +5,9 @@
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 use crate::{
-    dht::{Multiaddr, PeerId, agent::Agent},
+    dht::{Multiaddr, PeerId, agent::Agent, short_id},
     event::NodeIndex,
-    state::push_bounded,
+    state::{name_index::NameIndex, push_bounded},
 };
 
 /// The limit on guests. It allows for a class of students, some of whom restart their nodes.
@@ -20,6 +20,8 @@ const MAX_PROBE_CLIENTS: usize = 256;
 #[derive(Clone, Debug, Default)]
 pub struct Guests {
     by_id: BTreeMap<PeerId, Guest>,
+    pub(in crate::state) by_name: NameIndex,
+    pub(in crate::state) by_short_id: NameIndex,
     /// The number of guests that have ever joined.
     total_joined: u64,
     /// The IDs of the clients that demo nodes use to probe peers, oldest first. These clients are not guests.
@@ -82,15 +84,18 @@ impl Guests {
             arrival_rank: self.total_joined,
         };
         self.by_id.insert(peer, guest);
+        self.by_short_id.rename(peer, None, Some(&short_id(&peer)));
         true
     }
 
     /// Evicts the oldest guest without connections, preferring unreachable ones. Returns whether one was evicted.
     fn evict_idle_guest(&mut self) -> bool {
         let idle = self.by_id.iter().filter(|(_, guest)| guest.nodes.is_empty());
-        let Some((&peer, _)) = idle.min_by_key(|(_, guest)| (!guest.is_unreachable, guest.arrival_rank)) else {
+        let Some((&peer, guest)) = idle.min_by_key(|(_, guest)| (!guest.is_unreachable, guest.arrival_rank)) else {
             return false;
         };
+        self.by_name.rename(peer, guest.name.as_deref(), None);
+        self.by_short_id.rename(peer, Some(&short_id(&peer)), None);
         self.by_id.remove(&peer);
         true
     }
@@ -101,6 +106,7 @@ impl Guests {
         guest.is_server = Some(is_server);
         let Agent { program, name } = agent.into();
         guest.agent = Some(program);
+        self.by_name.rename(*peer, guest.name.as_deref(), name.as_deref());
         guest.name = name;
         if let Some(address) = listen_address {
             guest.address = address;

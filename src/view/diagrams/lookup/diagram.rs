@@ -25,10 +25,10 @@ use super::{
     bars::Bars,
     fold::{self, Entry, Fold},
     hashes::{self, GROUP_WIDTH, Hashes},
-    layout::{Layout, MIN_RESULT_WIDTH, Needs},
+    layout::{Layout, Needs},
     referral_path,
     rows::{PeerRow, Rows},
-    status::{self, Mark, Status},
+    status::{self, MIN_RESULT_WIDTH, Mark, Status},
     tree::{COLUMN_GAP, Path},
 };
 use crate::{
@@ -149,6 +149,7 @@ impl<'a> Diagram<'a> {
             let statuses = shown().map(|row| &row.status).chain(&rows.own_status);
             statuses.map(words).map(text::width).fold(MIN_RESULT_WIDTH, usize::max)
         };
+        let referrers = shown().filter_map(|row| row.peer?.referrer);
         let shows_equations = state.short_ids().is_some() && size.width >= MIN_WIDTH_FOR_EQUATIONS;
         let needs = Needs {
             hops: if hops == 1 && query.finished.is_some() { 0 } else { hops },
@@ -158,6 +159,10 @@ impl<'a> Diagram<'a> {
                 TAIL.max(names::demo_name_width(scene))
             },
             label_width: shown().map(|row| Label::short(scene, &row.id).width()).max().unwrap_or(0),
+            referrer_width: referrers
+                .map(|peer| text::width(Label::short(scene, &peer).word(usize::MAX)))
+                .max()
+                .unwrap_or(0),
             result_width: widest(|status| &status.words),
             short_result_width: widest(Status::short_words),
             hash_groups,
@@ -372,7 +377,8 @@ impl<'a> Diagram<'a> {
             return;
         };
 
-        let referrer = peer.referrer.map(|referrer| names::id(scene, &referrer));
+        let referrer_name = |id: &PeerId| Label::short(scene, id).word(layout.referrer_width).to_owned();
+        let referrer = peer.referrer.as_ref().map(referrer_name);
         let referrer_style = if matches!(mark, Mark::Unused | Mark::NotNeeded) { theme.quiet } else { Style::new() };
         let hop = usize::from(peer.depth) + 1;
         match layout.tree {
@@ -392,7 +398,7 @@ impl<'a> Diagram<'a> {
                 Some(mark) => mark.style(theme),
                 None => referrer_style,
             };
-            pen.left(&layout.chain, &names::id(scene, &start), style);
+            pen.left(&layout.chain, &referrer_name(&start), style);
         }
         if layout.bar_width() > 0 {
             pen.print(layout.bars.start, &self.bars.spans(peer, &row.status, layout.bar_width()));

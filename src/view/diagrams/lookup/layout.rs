@@ -13,11 +13,10 @@ use std::ops::Range;
 
 use super::{
     hashes::{self, GROUP_WIDTH},
+    status::MIN_RESULT_WIDTH,
     tree::{COLUMN_GAP, TreeColumns},
 };
 
-/// The width that is always reserved for the result column. Most results, such as "not queried", fit.
-pub(super) const MIN_RESULT_WIDTH: usize = 11;
 /// The least extra width worth adding after a peer's ID for the name that the peer claims.
 const MIN_CLAIM_ROOM: usize = " (name)".len();
 const RANK_WIDTH: usize = "rank".len() + COLUMN_GAP;
@@ -36,8 +35,10 @@ pub(super) struct Needs {
     /// The number of hops to show, or 0 if the hops are not worth showing.
     pub(super) hops: usize,
     pub(super) name_width: usize,
-    /// The width of the longest label, which is a peer's ID followed by the name that the peer claims, if any.
+    /// The width of the longest label, including the name that a peer claims.
     pub(super) label_width: usize,
+    /// The width of the longest referrer, which is called by either its name or its ID.
+    pub(super) referrer_width: usize,
     pub(super) result_width: usize,
     /// The width of the result column if every result uses its short wording.
     pub(super) short_result_width: usize,
@@ -58,6 +59,8 @@ pub(super) struct Needs {
 pub(super) struct Layout {
     /// The room for the name of a peer, in whichever column it is.
     pub(super) name_width: usize,
+    /// The room for a name in the via and chain columns.
+    pub(super) referrer_width: usize,
     pub(super) rank: Range<usize>,
     pub(super) hash: Range<usize>,
     pub(super) name: Range<usize>,
@@ -123,7 +126,8 @@ impl Layout {
 
     fn with_name_width(needs: Needs, name_width: usize, width: usize) -> Self {
         let rank = if needs.has_ranks { RANK_WIDTH } else { 0 };
-        let via_width = needs.name_width + COLUMN_GAP;
+        let referrer_width = needs.referrer_width.clamp(needs.name_width, name_width);
+        let via_width = referrer_width + COLUMN_GAP;
         let compact = TreeColumns::compact(needs.hops);
         let room = width.saturating_sub(rank + MIN_RESULT_WIDTH);
         let name = "● ".chars().count() + name_width + COLUMN_GAP;
@@ -168,6 +172,7 @@ impl Layout {
         };
         Self {
             name_width,
+            referrer_width,
             rank: next(rank),
             hash: next(hash),
             tree: tree.map(|tree| tree.starting_at(next(tree.width()).start)),

@@ -8,7 +8,14 @@ use ratatui::style::Style;
 use super::format_oddities;
 use crate::{
     script::guess::Guess,
-    view::{Scene, theme::Theme, widgets::names},
+    view::{
+        Scene,
+        theme::Theme,
+        widgets::{
+            names::{self, Label},
+            text,
+        },
+    },
 };
 use kadscope_engine::{
     dht::{Failure, Kind, PeerId},
@@ -18,6 +25,9 @@ use kadscope_engine::{
         queries::lookup::{LookupEnd, LookupPeer, PeerStage},
     },
 };
+
+/// The width that is always reserved for the result column. Most results, such as "not queried", fit.
+pub(super) const MIN_RESULT_WIDTH: usize = 11;
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) enum Mark {
@@ -112,7 +122,8 @@ impl Status {
     /// providers, it is "points to a provider", because a lookup cannot tell whose record the node holds.
     pub(super) fn pointing_to(scene: &Scene, only_provider: Option<PeerId>) -> Self {
         let pointee = names::pointee(scene, only_provider);
-        let short = if only_provider.is_some() { &pointee } else { "provider" };
+        let label = only_provider.map(|provider| Label::short_or_you(scene, &provider));
+        let short = label.as_ref().map_or("provider", |label| label.word(MIN_RESULT_WIDTH - text::width("→ ")));
         Self::new(Mark::Holder, format!("points to {pointee}")).or_short(format!("→ {short}"))
     }
 

@@ -309,11 +309,7 @@ impl<'a> TreeBuilder<'a> {
         };
         let node = Node {
             mark,
-            name: if peer == scene.state.session.peer {
-                Label::short_or_you(scene, &peer)
-            } else {
-                Label::short(scene, &peer)
-            },
+            name: Label::short_or_you(scene, &peer),
             is_selected: self.selected_peer() == Some(peer),
             on_click: (!is_this_node).then(|| select(self.pane, peer)),
         };

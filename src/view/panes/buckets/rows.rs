@@ -11,7 +11,7 @@ use crate::view::{
         bits,
         canvas::to_u16,
         line,
-        names::{Label, NameFirst},
+        names::{self, Label, NameFirst},
         peer_status::StatusLabel,
         text,
     },
@@ -59,8 +59,12 @@ impl<'a> Table<'a> {
     /// A bucket of a peer's table can have more than `k` entries, because some implementations split their buckets
     /// late. A `│` is then drawn after the first `k` entries, and takes up one more slot.
     fn capacity(self, k: usize) -> usize {
-        let largest = self.buckets.iter().map(|bucket| bucket.entries.len()).max().unwrap_or(0);
+        let largest = self.largest_bucket();
         if largest > k && !self.is_own { largest + 1 } else { k }
+    }
+
+    fn largest_bucket(self) -> usize {
+        self.buckets.iter().map(|bucket| bucket.entries.len()).max().unwrap_or(0)
     }
 
     fn number_width(self, scene: &Scene) -> usize {
@@ -71,8 +75,7 @@ impl<'a> Table<'a> {
     }
 
     fn count_width(self, scene: &Scene) -> usize {
-        let k = scene.state.session.k;
-        format!("{}/{k}+", self.capacity(k)).len()
+        count_width(scene, self.capacity(scene.state.session.k))
     }
 
     /// Returns how much of `room` the peers get before the prefixes get any.
@@ -146,8 +149,12 @@ impl<'a> TableLayout<'a> {
     }
 
     fn without_prefixes(scene: &Scene, table: Table<'a>, width: u16) -> Self {
-        let number = table.number_width(scene).max("bucket".len());
-        let count = table.count_width(scene);
+        // Names get the room that would align the titles, and that a full bucket's count would need.
+        let (number, count) = if names::claims_width(scene) > 0 {
+            (table.number_width(scene) + text::width(" ◆"), count_width(scene, table.largest_bucket()))
+        } else {
+            (table.number_width(scene).max("bucket".len()), table.count_width(scene))
+        };
         let room = usize::from(width).saturating_sub(number + count + GAPS_WIDTH);
         Self { number, slots: peers_width(scene, table, room), count, ..Self::empty(table) }
     }
@@ -203,16 +210,17 @@ fn row_width(name_widths: impl IntoIterator<Item = usize>) -> usize {
     name_widths.into_iter().map(|width| width + text::width("●  ")).sum::<usize>().saturating_sub(1)
 }
 
-/// Returns the width to which the names of a bucket's peers are cut, so that they fit into `width` columns.
-fn name_width(names: &[NameFirst], width: usize) -> usize {
+/// Returns the width to which the names of a bucket's peers are cut, so that they fit into `width` columns. Returns
+/// `None` if not even their IDs fit.
+fn name_width(names: &[NameFirst], width: usize) -> Option<usize> {
     let widest = names.iter().map(NameFirst::width).max().unwrap_or(0);
-    (0..=widest).rfind(|&name_width| names_width(names, name_width) <= width).unwrap_or(0)
+    (0..=widest).rfind(|&name_width| names_width(names, name_width) <= width)
 }
 
 /// Returns the buckets whose rows show names in a column of this width.
 fn named_buckets<'a>(scene: &Scene, table: Table<'a>, width: usize) -> Vec<&'a Bucket> {
     let fits = |bucket: &&Bucket| {
-        bucket.entries.len() * text::width("● n1") <= width && names_width(&entry_names(scene, bucket), 0) <= width
+        bucket.entries.len() * text::width("● n1") <= width && name_width(&entry_names(scene, bucket), width).is_some()
     };
     let named: Vec<&Bucket> = table.buckets.iter().filter(fits).collect();
     // With a small k, either all buckets show names or none does. Otherwise, a full bucket drawn as bare glyphs would
@@ -225,7 +233,7 @@ fn named_buckets<'a>(scene: &Scene, table: Table<'a>, width: usize) -> Vec<&'a B
 fn peers_width(scene: &Scene, table: Table, room: usize) -> usize {
     let named = named_buckets(scene, table, room);
     let rows = named.iter().map(|bucket| entry_names(scene, bucket));
-    let widths = rows.map(|names| names_width(&names, name_width(&names, room)));
+    let widths = rows.filter_map(|names| Some(names_width(&names, name_width(&names, room)?)));
     let least = slots_width(table.capacity(scene.state.session.k)).min(room);
     widths.fold(least.max(row_width(name_columns(scene, &named, room))), usize::max)
 }
@@ -240,6 +248,10 @@ fn name_columns(scene: &Scene, buckets: &[&Bucket], width: usize) -> Vec<usize> 
         }
     }
     if row_width(columns.iter().copied()) <= width { columns } else { Vec::new() }
+}
+
+fn count_width(scene: &Scene, entry_count: usize) -> usize {
+    format!("{entry_count}/{}+", scene.state.session.k).len()
 }
 
 /// Returns the columns that `k` slots take at full size.
@@ -359,7 +371,7 @@ fn slots(scene: &Scene, layout: &TableLayout, bucket: Option<&Bucket>, cpl: u16)
 /// Puts the name of each peer behind its glyph.
 fn named_slots(scene: &Scene, layout: &TableLayout, bucket: &Bucket, glyphs: Vec<Span<'static>>) -> Vec<Span<'static>> {
     let names = entry_names(scene, bucket);
-    let name_width = name_width(&names, layout.slots);
+    let name_width = name_width(&names, layout.slots).unwrap_or(0);
     let mut line = Line::default();
     for (slot, (glyph, name)) in glyphs.into_iter().zip(&names).enumerate() {
         let name = name.fit(name_width);

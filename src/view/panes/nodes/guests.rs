@@ -42,7 +42,7 @@ fn guest_line(scene: &Scene, peer: &PeerId, guest: &Guest, width: usize) -> Line
     let peer_agent = scene.state.peers.get(peer).and_then(|peer| peer.agent.as_deref());
     let agent = guest.agent.as_deref().or(peer_agent);
 
-    let mut parts = vec![names::short(scene, peer)];
+    let mut parts = vec![names::short(&scene.with_ids(), peer)];
     if !scene.hides.technical_data {
         if let Some(agent) = agent {
             parts.push(agent.to_owned());

@@ -4,10 +4,7 @@ use libp2p::multiaddr::Protocol;
 
 use crate::view::{
     Scene,
-    widgets::{
-        names::{self},
-        prose::Prose,
-    },
+    widgets::{names, prose::Prose},
 };
 use kadscope_engine::{
     dht::{LISTEN_TIMEOUT, Mode, Multiaddr, Timestamp},
@@ -25,7 +22,7 @@ pub(super) fn diagnose(scene: &Scene) -> Option<Prose> {
     } else if let Some(hint) = state.explain_blocked_mdns() {
         Prose::trusted(&hint)
     } else {
-        Prose::plain(&names::render(scene, &state.explain_loopback_peer()?))
+        Prose::plain(&names::render(&scene.with_ids(), &state.explain_loopback_peer()?))
     };
     Some(diagnosis.text("."))
 }

@@ -4,7 +4,7 @@ use crossterm::event::KeyCode;
 use kadscope::ui::action::Effect;
 use kadscope_engine::{
     command::{ChangeFilter, Listing},
-    dht::{ChangeCause, PROTOCOL, StoredProvider},
+    dht::{ChangeCause, PROTOCOL},
     event::{CommandId, CommandReply},
 };
 
@@ -216,17 +216,6 @@ fn peers_are_sorted_by_their_names() {
     shown.sort_by_key(|name| peers.find(name));
     assert_eq!(shown, ["alice", "bob", "carol", "dave", "eve", "Trent", "uma", "zoe"], "{peers}");
     assert_shows(&peers, "name▲");
-}
-
-#[test]
-fn name_stands_without_the_id_unless_another_peer_has_it_too() {
-    let mut world = class();
-    let provider = StoredProvider { key: Key::new("film"), peer: id(8), expires_in: None, how: None, from: None };
-    world.apply(80.0, NodeEvent::ProviderAdded(Box::new(provider)));
-    assert_shows(&world.screen(160, 45), "provided by (carol)");
-
-    join(&mut world, 85.0, 16);
-    assert_shows(&world.screen(160, 45), &format!("provided by {}", short_id(&id(8))));
 }
 
 #[test]

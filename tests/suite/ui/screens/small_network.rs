@@ -69,20 +69,10 @@ fn previews_take_no_row_from_peers_or_from_a_script() {
 }
 
 #[test]
-fn name_stands_beside_the_id() {
-    let frame = with_peers(1).draw(80, 24, &Theme::color());
-    let peer = short_id(&id(1));
-    assert_shows(&frame.text(), &format!("{} (alice)", short_id(&id(0))));
-    assert_shows(line_with(&frame.pane_text(Pane::Peers), "user1"), &peer);
-    assert_shows(&frame.pane_text(Pane::Buckets), "● (user1)");
-    assert_shows(&frame.pane_text(Pane::Queries), &format!("{peer} (user1) joined"));
-}
-
-#[test]
 fn result_names_its_peers_and_never_cuts_their_ids() {
     let mut world = with_peers(3);
     world.start_query(80.0, 1, Kind::Providers, "film");
-    for (number, name) in [(1, "carol"), (2, "carol"), (3, "東京大学の図書館にある端末その一")] {
+    for (number, name) in [(1, "carol"), (2, "carol"), (3, "東京大学 図書館にある端末その一")] {
         let agent = format!("kadscope/0.1.0 name={name}");
         let protocols = vec![PROTOCOL.to_owned()];
         world.apply(80.0, NodeEvent::Identified { peer: id(number), agent, protocols, addresses: Vec::new() });
@@ -125,8 +115,8 @@ fn clean_exit_is_one_handover_and_no_error() {
     world.fill_routing_table(81.0, []);
 
     let frame = tall(&world);
-    assert_shows(&frame.text(), "(user1) handed over 120 values");
-    assert_shows(&frame.text(), "(user1) left");
+    assert_shows(&frame.text(), "← user1 handed over 120 values");
+    assert_shows(&frame.text(), "← user1 left");
     assert_shows(&frame.pane_text(Pane::Buckets), "left.");
     assert_eq!(world.state.notices.last().map(|notice| notice.kind.tone()), Some(Tone::Success));
 
@@ -240,7 +230,7 @@ fn put_to_a_peer_that_quits_does_not_read_like_a_success() {
 
     let pane = simulation.world.draw(200, 55, &Theme::color()).pane_text(Pane::Queries);
     assert_shows(line_with(&pane, "✗ put foo"), "no copy is confirmed");
-    assert_shows(&pane, "(user1) has left.");
+    assert_shows(&pane, " user1 has left.");
     assert_hides(&pane, "no peer responded");
 }
 

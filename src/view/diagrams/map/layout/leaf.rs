@@ -17,9 +17,9 @@ use crate::view::{
         mark::Mark,
         tree::{Center, Node},
     },
-    widgets::{bits, text},
+    widgets::{bits, names::Label, text},
 };
-use kadscope_engine::dht::Position;
+use kadscope_engine::{dht::Position, state::NameUse};
 
 /// Draws a column, and returns the row at which the branch that leads down to it must end.
 pub(super) fn draw(drawing: &mut Drawing, grid: &Grid, index: usize) -> usize {
@@ -48,10 +48,7 @@ fn draw_node(drawing: &mut Drawing, grid: &Grid, index: usize, node: &Node) {
     let has_claim = node.name.claim.is_some() && grid.leaf_rows.contains(&LeafRow::Claim);
     for (y, row) in (grid.ground..).zip(&grid.leaf_rows) {
         let line = match row {
-            LeafRow::Claim => {
-                let name = node.name.claim.as_ref().unwrap_or(&node.name.id);
-                Line::styled(text::truncate(name, grid.spans[index].len()).into_owned(), name_style(grid, node))
-            }
+            LeafRow::Claim => Line::styled(format_claim(&node.name, grid.spans[index].len()), name_style(grid, node)),
             LeafRow::Id if has_claim => Line::styled(node.name.id.clone(), theme.quiet),
             LeafRow::Id if y == grid.ground => Line::styled(node.name.id.clone(), name_style(grid, node)),
             LeafRow::Id => continue,
@@ -73,6 +70,14 @@ fn draw_node(drawing: &mut Drawing, grid: &Grid, index: usize, node: &Node) {
         drawing.put_centered(grid, index, y, line);
     }
     drawing.on_click(grid.spans[index].clone(), grid.ground - 1..grid.ground + grid.leaf_rows.len(), node.on_click);
+}
+
+/// Returns a leaf's name, or its ID if it has none. A name that looks like something else is put in parentheses.
+fn format_claim(label: &Label, width: usize) -> String {
+    match (&label.claim, label.name_use) {
+        (Some(name), NameUse::BesideId) => format!("({})", text::truncate(name, width - "()".len())),
+        (name, _) => text::truncate(name.as_ref().unwrap_or(&label.id), width).into_owned(),
+    }
 }
 
 pub(super) fn name_style(grid: &Grid, node: &Node) -> Style {

@@ -161,7 +161,7 @@ impl Pile<'_> {
             let mark = tree.drawn_mark(node);
             drawing.marks.insert(mark);
             let blank = if text::width(&node.name.id) + 2 <= self.width() { " " } else { "" };
-            let name = Span::styled(node.name.fit(self.width() - 2), name_style(self.grid, node));
+            let name = Span::styled(node.name.fit_with_id(self.width() - 2), name_style(self.grid, node));
             let line = Line::from(vec![mark.to_span(self.grid.theme), Span::raw(blank), name]);
             let cells = drawing.put_centered(self.grid, self.index, self.note_y, line);
             drawing.on_click(cells, self.note_y..self.note_y + 1, node.on_click);

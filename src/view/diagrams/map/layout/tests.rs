@@ -103,7 +103,8 @@ fn add_nodes(tree: &mut Tree, distances: &[Distance], rng: &mut Rng) {
             _ if rank < LISTED_COUNT => Mark::Plain,
             _ => continue,
         };
-        let name = Label { id: "n".repeat(tree.id_width), claim: (rank % 3 == 1).then(|| "c".repeat(rank)) };
+        let name =
+            Label { claim: (rank % 3 == 1).then(|| "c".repeat(rank)), ..Label::plain("n".repeat(tree.id_width)) };
         tree.nodes.insert(*distance, Node { mark, name, is_selected: rank == 7, on_click: None });
     }
     tree.listed_until = distances.iter().take(LISTED_COUNT).next_back().copied();

@@ -83,8 +83,11 @@ pub(super) fn with_query(world: &World, query: &Query) -> World {
     world.clone().with_selection(Pane::Queries, Row::Query(query.id))
 }
 
-/// Diagrams call a node with a decimal ID by that.
+/// Diagrams call a node by the name that it claims, or by its decimal ID.
 pub(super) fn diagram_name(world: &World, peer: &PeerId) -> String {
+    if let Some(name) = world.state.claimed_name(&world.demo, peer) {
+        return name.to_owned();
+    }
     let name = world.name(peer);
     let ids = if world.demo.has_decimal_ids { world.demo.ids } else { None };
     ids.and_then(|ids| ids.parse_bits(&name)).map_or(name, |id| format!("n{id}"))
@@ -101,8 +104,7 @@ pub(super) fn marked_rows(world: &World, screen: &str, glyph: &str) -> Peers {
 
 pub(super) fn marked_leaves(world: &World, frame: &Frame, glyph: &str) -> Peers {
     let is_marked = |peer: &PeerId| {
-        let claim = world.state.peers.get(peer).and_then(|peer| peer.name.clone());
-        let name = claim.unwrap_or_else(|| diagram_name(world, peer));
+        let name = diagram_name(world, peer);
         let width = u16::try_from(name.len()).expect("a name is short");
         let labels = frame.find_all(&format!(" {name} ")).into_iter().filter(|at| at.y > 0);
         labels.map(|at| frame.text_in(Rect::new(at.x + 1, at.y - 1, width, 1))).any(|above| above.trim() == glyph)

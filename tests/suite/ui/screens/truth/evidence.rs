@@ -252,7 +252,7 @@ async fn visitors_leave_no_trace_but_their_records() {
     assert_shows(&peers, "bob");
     assert_hides(&peers, "carol");
     assert_shows(&query_view(&network, "alice", Pane::Nodes), "and 1 known peer");
-    assert_shows(&query_view(&network, "alice", Pane::Queries), "(carol), which left");
+    assert_shows(&query_view(&network, "alice", Pane::Queries), "by carol, which left");
 }
 
 #[tokio::test]
