@@ -50,7 +50,7 @@ impl TurnoverLine {
     pub(super) fn to_line(&self, scene: &Scene, width: usize) -> Line<'static> {
         let glyph = match self.kind {
             TurnoverKind::Lost => Span::styled("✗", scene.theme.bad),
-            _ => Span::styled("←", scene.theme.active),
+            _ => Span::styled("←", scene.theme.accent),
         };
         // Names give way before the verb at the end is cut off.
         let render = |named_count: usize| names::render_result(scene, &self.message(scene, named_count));
@@ -64,9 +64,9 @@ impl TurnoverLine {
         match (self.kind, self.peers.as_slice()) {
             (TurnoverKind::Lost, [peer]) => {
                 let failure = scene.state.peers.get(peer).and_then(|peer| peer.last_failure.as_ref());
-                Message::from("lost ") + names + failure.map(|failure| format!(": {failure}")).unwrap_or_default()
+                names + " is unreachable" + failure.map(|failure| format!(": {failure}")).unwrap_or_default()
             }
-            (TurnoverKind::Lost, peers) => Message::from(format!("lost {} peers: ", peers.len())) + names,
+            (TurnoverKind::Lost, _) => names + " are unreachable",
             (TurnoverKind::Left, _) => names + " left",
             (TurnoverKind::Back, [_]) => names + " is back",
             (TurnoverKind::Back, _) => names + " are back",

@@ -154,7 +154,7 @@ fn write_schedule(page: &mut PageWriter, scene: &Scene, record: &RecordEntry) {
     page.optional_field("copies", expired_copies(scene, record));
 
     let resend = match state.records.schedule.next_resend(record, &state.session, now) {
-        _ if state.is_unsent(record) => "as soon as a server is reachable; no peer has received it yet".to_owned(),
+        _ if state.is_unsent(record) => "as soon as a peer can store it; no peer has received it yet".to_owned(),
         NextResend::At(at) if runs_upkeep(&state.session) => format!("in about {}", format_remaining(at.since(now))),
         NextResend::At(at) => {
             format!("in about {} (estimated, because kad does not expose its timers)", format_remaining(at.since(now)))

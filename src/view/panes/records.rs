@@ -263,7 +263,7 @@ fn title(scene: &Scene) -> Vec<Part> {
         _ => {}
     }
     if !state.unsent_records.is_empty() {
-        title.push(part(1, format!("{} waiting for a server", state.unsent_records.len()), theme.mark));
+        title.push(part(1, format!("{} waiting for a peer", state.unsent_records.len()), theme.mark));
     }
     if records.unlisted_count > 0 {
         title.push(part(2, format!("{} more, not listed", records.unlisted_count), theme.active));

@@ -12,7 +12,7 @@ fn value_put_while_alone_outlives_its_publisher() {
     first.expect("GET foo", "get foo: not found. No peers to query");
     let result = first.run("PUT foo bar");
     assert!(result.starts_with("put foo: kept here only. "), "{result}");
-    assert!(result.ends_with("The value will be sent as soon as a server is reachable"), "{result}");
+    assert!(result.ends_with("The value will be sent as soon as a peer can store it"), "{result}");
     first.expect("GET foo", "get foo: bar (found here");
 
     let mut second = Laptop::start(&lan, 2, &[]);

@@ -135,7 +135,7 @@ fn panes_agree_on_a_peer_that_joins_freezes_wakes_and_quits() {
     carol.process.send_signal("TERM");
     explorer.wait_for("← carol left");
     carol.wait_for_glyphs(&explorer, [Some('×'), None, Some('×')]);
-    carol.wait_for_row(&explorer, '×', "now gone");
+    carol.wait_for_row(&explorer, '×', "left");
 }
 
 #[test]

@@ -362,7 +362,7 @@ async fn viewer_explains_unreachable_quorum_and_missing_external_address() {
     viewer.wait_for("The program received `QuorumFailed`");
 
     program.provide(greeting_key()).await;
-    viewer.wait_for("no address, so only");
+    viewer.wait_for("The announcement included no address");
 }
 
 fn is_record_found(event: &SwarmEvent<kad::Event>) -> bool {

@@ -79,8 +79,8 @@ pub(in crate::state) fn describe_deferral(query: &Query, verdict: &Verdict) -> O
     match query.deferral? {
         // A peer may turn out to hold the value although its acknowledgment was lost.
         Deferral::Queued | Deferral::Rejected if verdict.is_ok() => None,
-        Deferral::Queued => Some(format!("The {record} will be sent as soon as a server is reachable")),
-        Deferral::Rejected => Some(format!("The {record} stays queued for another server")),
-        Deferral::Sent => Some(format!("The {record} was queued until a server became reachable")),
+        Deferral::Queued => Some(format!("The {record} will be sent as soon as a peer can store it")),
+        Deferral::Rejected => Some(format!("The {record} stays queued for another peer")),
+        Deferral::Sent => Some(format!("The {record} was queued until a peer could store it")),
     }
 }

@@ -34,7 +34,7 @@ pub(super) fn is_outdated(scene: &Scene, query: &Query, admitted: &[PeerId]) -> 
     let Some(findings) = Findings::new(scene, query) else { return false };
     let Changes { is_value_replaced, has_arrival, has_spread, lost_providers, .. } = &findings.changes;
     let is_change = |peer: &PeerId, status: &Status| match status.mark {
-        Mark::Lost => !admitted.contains(peer),
+        Mark::Lost | Mark::SilentHolder => !admitted.contains(peer),
         // A demo may know that the value was outdated even when the query found it.
         Mark::FormerHolder => findings.holders.get(peer) != Holding::OtherValue,
         _ => status.words == NEW_COPY,
@@ -223,7 +223,7 @@ impl<'a> Findings<'a> {
         }
         Some(match self.holding(peer) {
             _ if scene.is_stopped(peer) => Status::new(Mark::Lost, "now stopped"),
-            Holding::Gone if self.changes.is_value_replaced => Status::new(Mark::Lost, "now gone"),
+            Holding::Gone if self.changes.is_value_replaced => Status::for_gone_holder(scene, peer),
             _ if self.changes.is_value_replaced => Status::former_holder(),
             _ if is_announcement && scene.state.ignores_announcement(query, peer) => {
                 Status::new(Mark::Responded, "ignores it")
@@ -233,7 +233,7 @@ impl<'a> Findings<'a> {
             Holding::Nothing if is_announcement && !scene.knows_all_nodes() => {
                 Status::naming_no_provider(Mark::FormerHolder)
             }
-            Holding::Gone => Status::new(Mark::Lost, "now gone"),
+            Holding::Gone => Status::for_gone_holder(scene, peer),
             Holding::OtherValue => Status::new(Mark::FormerHolder, "outdated"),
             Holding::Expired(_) => Status::new(Mark::FormerHolder, "expired"),
             Holding::Nothing if was_away => Status::former_holder(),

@@ -352,6 +352,7 @@ impl PeerRow<'_> {
             | Mark::Next
             | Mark::Waiting
             | Mark::Silent
+            | Mark::SilentHolder
             | Mark::TooSlow => Importance::Notable,
             Mark::Failed | Mark::Lost if self.is_below_divider => Importance::Notable,
             _ if self.rank.is_some() => Importance::Closest,
@@ -411,9 +412,9 @@ fn path_to_result(scene: &Scene, query: &Query, lookup: &Lookup, records: &HashM
         _ => None,
     };
     let had_record = |peer: &&LookupPeer| {
-        records
-            .get(&peer.id)
-            .is_some_and(|status| matches!(status.mark, Mark::Holder | Mark::Sent | Mark::FormerHolder | Mark::Lost))
+        records.get(&peer.id).is_some_and(|status| {
+            matches!(status.mark, Mark::Holder | Mark::Sent | Mark::FormerHolder | Mark::Lost | Mark::SilentHolder)
+        })
     };
     let responder = closest_responder(lookup).map(|peer| peer.id);
 

@@ -13,6 +13,7 @@ use crate::{
         theme::Theme,
         widgets::{
             names::{self, Label},
+            peer_status::StatusLabel,
             text,
         },
     },
@@ -20,7 +21,7 @@ use crate::{
 use kadscope_engine::{
     dht::{Failure, Kind, PeerId},
     state::{
-        Lookup, Query,
+        Lookup, PeerStatus, Query,
         demo::NodeRole,
         queries::lookup::{LookupEnd, LookupPeer, PeerStage},
     },
@@ -48,6 +49,8 @@ pub(crate) enum Mark {
     FormerHolder,
     /// A holder that is gone.
     Lost,
+    /// A holder that no longer responds to pings.
+    SilentHolder,
     /// A demo node that the lookup should have reached.
     Missed,
     /// An honest peer that was never queried, because the peers that liars returned were closer to the key.
@@ -67,7 +70,7 @@ impl Mark {
             Self::Unused | Self::NotNeeded | Self::CrowdedOut => "·",
             Self::Next => "▸",
             Self::Waiting | Self::TooSlow => "◐",
-            Self::Silent => "∅",
+            Self::Silent | Self::SilentHolder => "∅",
             Self::Responded | Self::FormerHolder => "●",
             Self::Provider => "★",
             Self::Holder => "■",
@@ -91,7 +94,9 @@ impl Mark {
     pub(super) fn style(self, theme: &Theme) -> Style {
         match self {
             Self::Unused | Self::NotNeeded => theme.quiet,
-            Self::Next | Self::Waiting | Self::Silent | Self::TooSlow | Self::CrowdedOut => theme.active,
+            Self::Next | Self::Waiting | Self::Silent | Self::SilentHolder | Self::TooSlow | Self::CrowdedOut => {
+                theme.active
+            }
             Self::Responded | Self::FormerHolder | Self::Right => theme.good,
             Self::Holder | Self::Sent | Self::Missed => theme.mark,
             Self::OtherValue | Self::Failed | Self::Lost | Self::Liar | Self::Sybil | Self::Wrong => theme.bad,
@@ -129,6 +134,16 @@ impl Status {
 
     pub(super) fn former_holder() -> Self {
         Self::new(Mark::FormerHolder, "had it")
+    }
+
+    /// Returns the status of a holder whose copy is out of reach, in the word that the Peers pane has for it.
+    pub(super) fn for_gone_holder(scene: &Scene, id: &PeerId) -> Self {
+        match scene.state.peers.get(id) {
+            Some(peer) if peer.has_left() || peer.status == PeerStatus::Unreachable => {
+                Self::new(Mark::Lost, StatusLabel::for_peer(scene, id).word)
+            }
+            _ => Self::new(Mark::SilentHolder, "silent"),
+        }
     }
 
     pub(super) fn naming_no_provider(mark: Mark) -> Self {

@@ -177,7 +177,8 @@ impl<'a> Copies<'a> {
     pub(super) fn have_changed_since(&self, query: &Query) -> bool {
         let (Some(lookup), Some(_)) = (query.lookup(), query.finished) else { return false };
         let is_gone = |(peer, status): (PeerId, Status)| {
-            matches!(status.mark, status::Mark::Lost | status::Mark::FormerHolder) || self.is_cut_off(&peer)
+            matches!(status.mark, status::Mark::Lost | status::Mark::SilentHolder | status::Mark::FormerHolder)
+                || self.is_cut_off(&peer)
         };
         let is_new_gap = |peer: &PeerId| {
             *peer != self.scene.state.session.peer

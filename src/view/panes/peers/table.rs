@@ -73,7 +73,7 @@ pub(crate) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene, pane: Pane, r
 
     let peers: Vec<&Peer> = rows.iter().filter_map(|(_, row)| row.peer).collect();
     let has_addresses = !scene.hides.technical_data && (!is_demo || is_detailed);
-    let active_peers = incoming::recent_senders(scene);
+    let recent_senders = incoming::recent_senders(scene);
 
     let name_width = id_width(scene);
     let status_width = if is_detailed { "× unreachable".chars().count() } else { 1 };
@@ -100,8 +100,13 @@ pub(crate) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene, pane: Pane, r
             if is_detailed { label.to_line() } else { Line::styled(label.glyph, label.style) }
         })
         .with(id_column.width(name_width).up_to(name_width + 1), |row, _| {
-            let is_active = active_peers.contains(&row.id) || has_request_in_flight(scene, &row.id);
-            let style = if is_active { theme.active.patch(theme.strong) } else { Style::new() };
+            let style = if has_request_in_flight(scene, &row.id) {
+                theme.active.patch(theme.strong)
+            } else if recent_senders.contains(&row.id) {
+                theme.strong
+            } else {
+                Style::new()
+            };
             Line::styled(names::id(scene, &row.id), style)
         })
         .with(name_column.width(claimed_width).only_if(claimed_width > 0), |row, _| row.peer?.name.clone())

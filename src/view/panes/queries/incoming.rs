@@ -147,11 +147,10 @@ fn arrival_before(scene: &Scene, peer: PeerId, time: Timestamp) -> Option<Timest
 fn activity_line(scene: &Scene, activity: &Activity, width: usize) -> Line<'static> {
     let theme = scene.theme;
     let is_new = scene.now.since(activity.at) < HIGHLIGHTED_FOR;
-    let (arrow_style, style) =
-        if is_new { (theme.active, theme.active.patch(theme.strong)) } else { (theme.accent, Style::new()) };
+    let style = if is_new { theme.strong } else { Style::new() };
 
     let description = format!("{} {}", names::short(scene, &activity.peer), activity.predicate);
-    let mut line = Line::from(vec![Span::styled("← ", arrow_style), Span::styled(description, style)]);
+    let mut line = Line::from(vec![Span::styled("← ", theme.accent), Span::styled(description, style)]);
     let age = text::format_ago(activity.at, scene.now);
     if line.width() + 2 + age.len() <= width {
         line.push_span(Span::styled(format!("{age:>0$}", width - line.width()), theme.quiet));

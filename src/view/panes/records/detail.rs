@@ -93,7 +93,7 @@ pub(crate) fn answer(scene: &Scene, record: &RecordEntry) -> Answer {
         );
     }
     if state.is_unsent(record) {
-        return Answer::new("No peer has received this record yet.", "It is sent as soon as a server is reachable.");
+        return Answer::new("No peer has received this record yet.", "It is sent as soon as a peer can store it.");
     }
     if record.is_expired(now) {
         return Answer::new(

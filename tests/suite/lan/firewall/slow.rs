@@ -60,5 +60,5 @@ fn idle_screen_stays_calm_and_reports_a_peer_that_vanishes() {
     assert!(changes < 60, "the idle screen changed {changes} times in a minute");
 
     lan.unplug(1);
-    screen.wait_for("✗ lost ");
+    screen.wait_for(" is unreachable: ");
 }

@@ -1,4 +1,4 @@
-//! Tests that records which reached no peer are sent as soon as a server is reachable.
+//! Tests that records which reached no peer are sent as soon as a peer can store it.
 
 use std::{sync::Arc, time::Duration};
 
@@ -13,7 +13,7 @@ use parking_lot::Mutex;
 
 use crate::common::{NodeHarness, assertions::has_facts, identity::new_identity, key};
 
-const WILL_BE_SENT: &str = "will be sent as soon as a server is reachable";
+const WILL_BE_SENT: &str = "will be sent as soon as a peer can store it";
 const IPNS_NAME: &str = "/ipns/12D3KooWGt4zYgAjoaUHUWadfBqCtYn4bmqvBzGpMxxhGzXmJKEu";
 
 async fn wait_for_notice(node: &mut NodeHarness, text: &str) {
@@ -104,7 +104,7 @@ async fn rejected_value_is_sent_to_the_next_server_only() {
         let mut node = NodeHarness::start().await;
         node.assert_fails(&put, WILL_BE_SENT).await;
         let mut full_server = connect_full_server(&node).await;
-        wait_for_notice(&mut node, "stays queued for another server").await;
+        wait_for_notice(&mut node, "stays queued for another peer").await;
         assert_eq!(node.state.unsent_records.len(), 1);
 
         let _server = NodeHarness::join(&[&node], |_| {}).await;

@@ -11,6 +11,7 @@ use kadscope_engine::{
 use super::{panes::identified, *};
 
 const SIZES: [Size; 5] = [(80, 24), (147, 15), (120, 30), (160, 45), (200, 55)];
+const LOSS: &str = " is unreachable: ";
 const NAMES: [&str; 8] = ["uma", "bob", "Trent", "alice", "eve", "dave", "zoe", "carol"];
 
 fn join(world: &mut World, seconds: f64, number: u16) {
@@ -64,9 +65,9 @@ fn departure_is_shown_beside_the_result_at_every_size() {
                     assert_shows(&screen, "BEGIN");
                     assert_shows(&screen, "END");
                 }
-                assert_shows(line_with(&screen, "✗ lost"), "bob");
-                assert_hides(line_with(&screen, "✗ lost"), "/ip4/");
-                assert_eq!(screen.matches("✗ lost").count(), 1, "{screen}");
+                assert_shows(line_with(&screen, LOSS), "bob");
+                assert_hides(line_with(&screen, LOSS), "/ip4/");
+                assert_eq!(screen.matches(LOSS).count(), 1, "{screen}");
             }
         }
     }
@@ -84,10 +85,10 @@ fn line_about_peers_stands_among_the_results_in_time_order() {
             crash(&mut world, crash_at, 1);
         }
         let screen = world.screen(200, 55);
-        assert_eq!(screen.rfind("✗ lost") < screen.rfind("pong"), crash_at < result_at, "{screen}");
+        assert_eq!(screen.rfind(LOSS) < screen.rfind("pong"), crash_at < result_at, "{screen}");
         for (width, height) in SIZES {
             let screen = world.clone().with_pane(Pane::Requests).screen(width, height);
-            assert_shows(&screen, "✗ lost");
+            assert_shows(&screen, LOSS);
             assert_shows(&screen, "pong");
         }
     }
@@ -101,7 +102,7 @@ fn line_about_peers_leaves_no_part_of_a_legend_on_the_border() {
     world.press(KeyCode::F(6));
 
     let screen = world.screen(147, 15);
-    assert!(line_with(&screen, "✗ lost").trim_end_matches(['─', '╯']).ends_with("refused "), "{screen}");
+    assert!(line_with(&screen, LOSS).trim_end_matches(['─', '╯']).ends_with("refused "), "{screen}");
 }
 
 #[test]
@@ -109,11 +110,11 @@ fn line_about_peers_has_the_newest_change_for_30_seconds() {
     let mut world = class().with_pane(Pane::Requests);
     crash(&mut world, 70.0, 1);
     crash(&mut world, 71.0, 2);
-    assert_shows(&world.screen(80, 24), "✗ lost 2 peers");
+    assert_shows(&world.screen(80, 24), "✗ bob, uma are unreachable");
 
     join(&mut world, 80.0, 1);
     assert_shows(line_with(&world.screen(80, 24), " is back"), "uma");
-    assert_hides(&world.screen(80, 24), "✗ lost");
+    assert_hides(&world.screen(80, 24), "unreachable");
 
     join(&mut world, 85.0, 10);
     assert_shows(line_with(&world.screen(80, 24), " joined"), "bob");
@@ -136,7 +137,7 @@ fn stranger_that_a_lookup_met_is_lost_only_in_the_log() {
     world.apply(60.0, identified(id(20), "kubo/0.40.1", &[PROTOCOL]));
     crash(&mut world, 85.0, 20);
     assert_hides(&world.screen(120, 30), "became unreachable");
-    assert_hides(&world.screen(120, 30), "✗ lost");
+    assert_hides(&world.screen(120, 30), LOSS);
     assert_shows(&world.clone().with_page(Page::Notices).screen(120, 30), "✗ lost");
 
     crash(&mut world, 86.0, 3);
@@ -158,6 +159,21 @@ fn join_is_listed_beside_the_rate_and_above_its_handover() {
     assert_shows(rows[0], "2 requests/s");
     assert_shows(rows[1], "joined");
     assert_shows(rows[2], "got 4 values");
+}
+
+#[test]
+fn news_about_peers_does_not_look_like_a_warning() {
+    let mut world = class();
+    join(&mut world, 89.0, 9);
+    world.receive(89.0, RpcKind::GetValue, id(2), Key::new("a"), Some(Reply::Value));
+
+    let frame = world.draw(120, 30, &Theme::color());
+    for text in [") joined", "bob fetched", &short_id(&id(2))] {
+        let cell = &frame.buffer[frame.find_all(text)[0]];
+        assert_eq!((cell.fg, cell.modifier), (Color::Reset, ratatui::style::Modifier::BOLD), "{text}");
+    }
+    let arrows: Vec<Color> = frame.find_all("← ").into_iter().map(|at| frame.buffer[at].fg).collect();
+    assert_eq!(arrows, [kadscope::view::Colors::TERMINAL.accent(); 3]);
 }
 
 #[test]

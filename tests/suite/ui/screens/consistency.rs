@@ -182,7 +182,7 @@ fn check_counts(world: &World, query: &Query) {
     // The result of a store, or what has become of a copy, replaces the response in a peer's row.
     let responses = ["responded", "no value", "named no", "no copy", "has ", "other value", "points to", "provides"];
     let stores = ["stor", "sent"];
-    let later_changes = ["now stopped", "now gone", "had it", "had another", "outdated"];
+    let later_changes = ["now stopped", "left", "had it", "had another", "outdated"];
     let attacks = ["sybil°", "liar°", "discarded°"];
     let results: [(usize, &[&str]); 4] = [
         (count(" responded"), &[&responses[..], &stores, &later_changes, &attacks].concat()),

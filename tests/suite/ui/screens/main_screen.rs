@@ -260,8 +260,8 @@ fn losses_share_a_line_despite_discoveries_between_them() {
         world.apply(1.0, NodeEvent::DialFailed { peer, failure: Failure::Refused });
     }
     world.now = timestamp(5.0);
-    assert_shows(&world.screen(120, 36), "lost 3 peers");
-    assert_eq!(world.with_page(Page::Notices).screen(120, 36).matches("lost 3 peers").count(), 2);
+    assert_eq!(line_with(&world.screen(120, 36), "✗ ").matches(", ").count(), 2);
+    assert_eq!(world.with_page(Page::Notices).screen(120, 36).matches("lost 3 peers").count(), 1);
 }
 
 #[test]

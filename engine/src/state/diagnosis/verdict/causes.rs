@@ -54,8 +54,10 @@ pub(super) fn describe_slow_peers(query: &Query, state: &State) -> Option<Messag
     }
 
     let closest_count = lookup.num_results.min(lookup.closest_responders().count() + slow_peers.len());
-    let slow_count = pluralize(slow_peers.len(), "slow peer");
-    let text = Message::from(format!("Did not wait for {slow_count} among the {closest_count} closest"));
+    let text = Message::from(match closest_count {
+        1 => "Did not wait for the closest peer".to_owned(),
+        _ => format!("Did not wait for {} of the {closest_count} closest peers", slow_peers.len()),
+    });
     Some(if query.kind == Kind::Closest || query.kind.stores() {
         text + ": " + Message::list(slow_peers, MAX_K, 0)
     } else {

@@ -39,7 +39,7 @@ pub(super) fn provide_verdict(query: &Query, state: &State) -> Verdict {
     let mut text = if is_reprovide {
         opening(format!("sent to {recipients}"))
     } else {
-        opening(format!("told {recipients} that this node has it")) + " (the protocol has no acknowledgment)"
+        opening(format!("told {recipients} that this node has it")) + " (no reply is expected)"
     };
     if failures.count > 0 {
         let _ = write!(text, ", failed to reach {} more{}", failures.count, failures.format_reason());

@@ -78,7 +78,7 @@ async fn good_result_leaves_a_silent_peer_behind() {
     let holder = start_peer(Duration::ZERO, &["put a hello", "provide a"]).await;
     let silent = start_peer(SILENT, &[]).await;
     let mut node = start_node(&[&holder, &silent], |_| {}).await;
-    let left_behind = "Did not wait for 1 slow peer among the 2 closest";
+    let left_behind = "Did not wait for 1 of the 2 closest peers";
 
     node.assert_succeeds("get a", &format!("hello (found at 1 peer…{left_behind}")).await;
     node.assert_succeeds("providers a", left_behind).await;
@@ -104,7 +104,7 @@ async fn automatic_threshold_is_learned_from_earlier_requests() {
 
     paths.set_latency(SILENT);
 
-    node.assert_succeeds("get a", "Did not wait for 1 slow peer").await;
+    node.assert_succeeds("get a", "Did not wait for 1 of the").await;
 }
 
 #[tokio::test]
@@ -169,7 +169,7 @@ async fn put_and_provide_name_the_silent_peer_that_they_skip() {
     let prompt = start_peer(Duration::ZERO, &[]).await;
     let silent = start_peer(SILENT, &[]).await;
     let mut node = start_publisher(&[&prompt, &silent]).await;
-    let skipped = format!("Did not wait for 1 slow peer among the 2 closest: {}", short_id(&silent.state.session.peer));
+    let skipped = format!("Did not wait for 1 of the 2 closest peers: {}", short_id(&silent.state.session.peer));
 
     node.assert_succeeds("put a hello", &format!("acknowledged by 1 of 1 peer…{skipped}")).await;
     node.assert_succeeds("provide a", &skipped).await;

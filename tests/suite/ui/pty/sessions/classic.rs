@@ -34,7 +34,7 @@ const BESIDE_A_PEER: [&str; 7] = [
     "✗ put: missing value (usage: put KEY VALUE)",
     "✓ put 123: acknowledged by 1 of 1 peer",
     "✓ get 123: 123456789 (found here and at 1 peer",
-    "✓ provide 234: told 1 peer…no acknowledgment",
+    "✓ provide 234: told 1 peer…no reply is expected",
     "✓ providers 234: this peer (OWN_ID)",
     "✗ get 234: not found…1 peer responded…`providers 234`",
 ];

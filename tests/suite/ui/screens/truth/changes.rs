@@ -40,7 +40,7 @@ async fn play_all(network: &mut Network, steps: &[&str]) {
 
 #[tokio::test]
 async fn headline_becomes_history_when_a_peer_is_lost() {
-    for loss in ["crash bob", "quit bob"] {
+    for (loss, word) in [("crash bob", "unreachable"), ("quit bob", "left")] {
         let mut network = begin(Setup::Regular, &["join alice", "join bob", "bob: provide film", "bob: put a b"]).await;
         play_all(&mut network, &["alice: providers film", "alice: copies a"]).await;
         assert_hides(&lookup(&network, "alice", Kind::Providers), PREFIX);
@@ -48,8 +48,8 @@ async fn headline_becomes_history_when_a_peer_is_lost() {
         assert_shows(&record_view(&network, "alice", Some("bob")), "announced this key");
 
         play_checked(&mut network, loss).await;
-        await_history(&network, Kind::Providers, "bob", "now gone").await;
-        await_history(&network, Kind::Copies, "bob", "now gone").await;
+        await_history(&network, Kind::Providers, "bob", word).await;
+        await_history(&network, Kind::Copies, "bob", word).await;
         assert_shows(&lookup(&network, "alice", Kind::Providers), "Earlier: provided by ");
 
         play_checked(&mut network, "alice: providers film").await;

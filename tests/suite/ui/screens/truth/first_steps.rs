@@ -106,7 +106,7 @@ async fn holder_that_leaves_is_gone_although_its_value_was_replaced() {
     };
     alice.wait_for_state(is_replaced).await;
     let name = stop(carol, &mut alice).await;
-    assert_shows(line_with(&lookup(&alice), &format!("× {name}")), "now gone");
+    assert_shows(line_with(&lookup(&alice), &format!("× {name}")), "left");
 }
 
 #[tokio::test]

@@ -72,7 +72,7 @@ async fn peer_that_is_left_behind_during_its_dial_is_silent_in_every_pane() {
     let port = frozen.local_addr().expect("the socket is bound").port();
     let mut alice = NodeHarness::join(&[&bob], |config| config.slow_after = node::SlowAfter::Auto).await;
     alice.run_ok(&format!("add {} /ip4/127.0.0.1/tcp/{port}", id(7))).await;
-    alice.assert_succeeds("closest color", "Did not wait for 1 slow peer").await;
+    alice.assert_succeeds("closest color", "Did not wait for 1 of the").await;
 
     let world = world_of(&alice);
     for pane in [Pane::Peers, Pane::Buckets, Pane::Queries] {

@@ -9,8 +9,8 @@ use super::{
 };
 
 const HOLDING: [&str; 7] = ["has “", "stored it", "own copy", "has a copy", "has it now", "points to ", "provides it"];
-const GONE: [&str; 2] = ["now gone", "now stopped"];
-const LOST: [&str; 4] = ["had it", "expired", "now gone", "now stopped"];
+const GONE: [&str; 3] = [" left", "unreachable", "now stopped"];
+const LOST: [&str; 5] = ["had it", "expired", " left", "unreachable", "now stopped"];
 
 /// Returns the Queries pane down to the row of the key, and thus without the tree.
 pub(super) fn lookup_text(world: &World, query: &Query) -> String {

@@ -65,7 +65,7 @@ fn announcement_without_an_address_depends_on_the_peers_that_were_told() {
         let start = program.with_table([1]).start(Kind::Provide, "k", [1]).respond(RpcKind::FindNode, [1]);
         start.request(RpcKind::AddProvider, [1]).returned(None)
     };
-    let text = "provide k: told 1 peer that this node has it (the protocol has no acknowledgment)";
+    let text = "provide k: told 1 peer that this node has it (no reply is expected)";
     announce(program()).finish().assert_success(text);
     announce(program_with_addresses(Vec::new())).finish().assert_success(&format!(
         "{text}. The announcement included no address, so only recipients that have this node in their routing table \

@@ -13,13 +13,13 @@ fn provide_counts_peers_that_were_told() {
     start()
         .request(RpcKind::AddProvider, 1..=20)
         .finish()
-        .assert_success("provide k: told 20 peers that this node has it (the protocol has no acknowledgment)");
+        .assert_success("provide k: told 20 peers that this node has it (no reply is expected)");
     start()
         .request(RpcKind::AddProvider, 1..=18)
         .rpcs(RpcKind::AddProvider, [19, 20], &Phase::NotSent)
         .finish()
         .assert_success(
-            "provide k: told 18 peers that this node has it (the protocol has no acknowledgment), 2 skipped \
+            "provide k: told 18 peers that this node has it (no reply is expected), 2 skipped \
              (connection closed)",
         );
     start()
@@ -27,7 +27,7 @@ fn provide_counts_peers_that_were_told() {
         .fail_dial(RpcKind::AddProvider, [19, 20], Failure::Refused)
         .finish()
         .assert_success(
-            "provide k: told 18 peers that this node has it (the protocol has no acknowledgment), failed to reach 2 \
+            "provide k: told 18 peers that this node has it (no reply is expected), failed to reach 2 \
              more (connection refused)",
         );
     start().fail_dial(RpcKind::AddProvider, 1..=20, Failure::Refused).finish().assert_failure(

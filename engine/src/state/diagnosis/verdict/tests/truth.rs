@@ -51,7 +51,7 @@ fn verdict_counts_true_closest_nodes() {
 
     let provided = Scenario::new().start(Kind::Provide, "k", 1..=20).respond(RpcKind::FindNode, 1..=20);
     provided.request(RpcKind::AddProvider, near.clone()).with_truth(near.clone(), near).finish().assert_success(
-        "provide k: told 20 peers that this node has it (the protocol has no acknowledgment). Announced to the 20 \
+        "provide k: told 20 peers that this node has it (no reply is expected). Announced to the 20 \
          closest nodes",
     );
 }
