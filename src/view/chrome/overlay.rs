@@ -94,7 +94,13 @@ impl Overlay {
         Rect { height: area.height.min(self.area.y.saturating_sub(area.y)), ..area }
     }
 
-    pub(crate) fn draw(self, canvas: &mut Canvas, scene: &Scene) {
+    pub(crate) fn draw(mut self, canvas: &mut Canvas, scene: &Scene) {
+        // Only drawing the pane has shown whether the tree fits.
+        let is_about_queries = matches!(scene.ui.explained_topic(), Some(Topic::Screen | Topic::Pane(Pane::Queries)));
+        if is_about_queries && canvas.has_replaced_lookup {
+            self.explanation = texts::key_map(scene);
+        }
+
         let mut glyphs = Legend::default();
         for (area, entry) in canvas.glyphs.drain(..) {
             if !self.background.iter().any(|dimmed| dimmed.intersects(area)) {

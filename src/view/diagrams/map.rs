@@ -26,16 +26,21 @@
 
 mod builder;
 mod copies;
+mod current;
 mod key;
 mod layout;
 mod mark;
 mod table;
 mod tree;
 
+pub(crate) use current::CurrentMap;
 pub(crate) use key::KeyMap;
 pub(crate) use table::{draw_empty_table, draw_own_table, draw_remote_table};
 
-use ratatui::{layout::Rect, text::Span};
+use ratatui::{
+    layout::Rect,
+    text::{Line, Span},
+};
 
 use crate::ui::Pane;
 use crate::view::{
@@ -103,6 +108,13 @@ fn draw_answer_and_tree(canvas: &mut Canvas, area: Rect, scene: &Scene, answer: 
     let needs_two_lines = text::width(&answer.headline) > width && fits(split_top(area, 1).1);
     let height = if needs_two_lines || area.height >= MIN_HEIGHT_FOR_LONG_ANSWER { 2 } else { 1 };
 
+    let (top, rest) = split_top(area, to_u16(height));
+    canvas.write_lines(top, answer_lines(scene, answer, width, height));
+    arrange_and_draw(canvas, rest, scene, tree, least_height(canvas, area, tree))
+}
+
+/// Wraps the answer's headline into at most `height` lines, and adds its explanation if there is room.
+fn answer_lines(scene: &Scene, answer: &Answer, width: usize, height: usize) -> Vec<Line<'static>> {
     let mut lines = line::wrap(&[Span::styled(&answer.headline, scene.theme.strong)], width, height);
     let has_spare_line = lines.len() < height;
     let explanation = answer.explanation.clone();
@@ -111,9 +123,7 @@ fn draw_answer_and_tree(canvas: &mut Canvas, area: Rect, scene: &Scene, answer: 
         _ if has_spare_line => lines.push(line::truncate(explanation.into(), width)),
         _ => {}
     }
-    let (top, rest) = split_top(area, to_u16(height));
-    canvas.write_lines(top, lines);
-    arrange_and_draw(canvas, rest, scene, tree, least_height(canvas, area, tree))
+    lines
 }
 
 /// Draws a tree, and returns its legend.

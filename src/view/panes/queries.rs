@@ -8,6 +8,7 @@ pub(crate) mod incoming;
 mod list_heights;
 pub(super) mod lone;
 mod lookup_map;
+mod outdated;
 mod rows;
 mod table;
 
@@ -147,6 +148,11 @@ pub(crate) fn draw_contents(canvas: &mut Canvas, area: Rect, scene: &Scene) -> (
     if map_area.is_empty() && compact::fits(scene, area, canvas.frame.area(), query) {
         return (compact::draw(canvas, area, scene, query), Overflow::default());
     }
+    if map_area.is_empty()
+        && let Some(legend) = outdated::replace_lookup(canvas, area, scene, query)
+    {
+        return (legend, Overflow::default());
+    }
     let rest = draw_lists(canvas, top, scene, followed, &ListHeights::new(scene, top, followed, puts_peers_first));
     let lookup_legend = lookup::draw(canvas, rest, scene, query);
     if map_area.is_empty() {
@@ -210,13 +216,14 @@ fn draw_list(
     for (line_index, (row, query)) in (0..).zip(visible.rows()) {
         let (row_area, below) = split_top(rest, 1);
         let is_followed = followed.is_some_and(|followed| followed.id == query.id);
+        let is_drawn = is_followed && !canvas.has_replaced_lookup;
         let text_area = padded(row_area);
-        canvas.render_widget(list_row(scene, query, is_followed, name_width, text_area.width.into()), text_area);
+        canvas.render_widget(list_row(scene, query, is_drawn, name_width, text_area.width.into()), text_area);
         canvas.add_click_target(row_area, ClickTarget::Row(Pane::Queries, row, Some(line_index)));
         animate_if_running(canvas, scene, query);
 
         let selection = frame::selection_style(scene, Pane::Queries, row);
-        if selection.is_some() || (is_followed && scene.state.queries.running_count() > 1) {
+        if selection.is_some() || (is_drawn && scene.state.queries.running_count() > 1) {
             canvas.print(row_area, row_area.x, row_area.y, &[Span::styled("›", theme.strong_accent)]);
         }
         if selection == Some(theme.selected) {
@@ -234,11 +241,11 @@ fn name(scene: &Scene, query: &Query) -> String {
     format!("{} {}", query.verb(), text::escape_key(&names::target(scene, query), MAX_KEY_WIDTH))
 }
 
-fn list_row(scene: &Scene, query: &Query, is_followed: bool, name_width: usize, width: usize) -> Line<'static> {
+fn list_row(scene: &Scene, query: &Query, is_drawn: bool, name_width: usize, width: usize) -> Line<'static> {
     let Scene { state, theme, now, .. } = *scene;
     let is_running = query.finished.is_none();
     let is_background = rows::is_background(query);
-    let name_style = if is_followed { theme.strong } else { Style::new() };
+    let name_style = if is_drawn { theme.strong } else { Style::new() };
     let name_style = if is_background { theme.quiet } else { name_style };
     let summary_style = if is_running && !is_background { theme.active } else { theme.quiet };
 

@@ -27,6 +27,10 @@ pub enum TurnoverKind {
 }
 
 impl TurnoverKind {
+    pub fn is_arrival(self) -> bool {
+        matches!(self, Self::Joined | Self::Back)
+    }
+
     pub fn is_handover(self) -> bool {
         matches!(self, Self::Handover { .. })
     }
@@ -48,6 +52,11 @@ pub struct TurnoverLog {
 impl TurnoverLog {
     pub fn newest_first(&self) -> impl Iterator<Item = &Turnover> {
         self.entries.iter().rev()
+    }
+
+    /// Returns the entries after `time`, newest first.
+    pub fn since(&self, time: Timestamp) -> impl Iterator<Item = &Turnover> {
+        self.newest_first().take_while(move |entry| entry.at > time)
     }
 
     pub(in crate::state) fn on_session(&mut self, now: Timestamp) {

@@ -165,7 +165,7 @@ fn routing_table() -> Explanation {
     }
 }
 
-fn key_map(scene: &Scene) -> Explanation {
+pub(super) fn key_map(scene: &Scene) -> Explanation {
     Explanation {
         title: "Reading the tree of a key",
         answer: Answer::new(

@@ -147,6 +147,7 @@ impl<'a> TreeBuilder<'a> {
                 let peers: Vec<_> =
                     state.peers.filter_candidates().filter(|peer| !peer.is_temporary() && !is_left_out(peer)).collect();
                 builder.counted_peers = peers.iter().map(|peer| peer.position).collect();
+                builder.tree.gone_count = peers.iter().filter(|peer| Mark::is_peer_gone(peer)).count();
                 builder.count_members(peers.into_iter().map(Member::from));
             }
             Source::None => {}
@@ -379,16 +380,22 @@ impl<'a> TreeBuilder<'a> {
     fn format_scope(&self) -> String {
         let known_count = self.scene.state.peers.len();
         let has_key = self.tree.is_around_key();
-        let peer_count = self.tree.node_count().saturating_sub(has_key.into());
+        let has_gone_peers = self.tree.gone_count > 0;
+        let peer_count = self.tree.node_count().saturating_sub(usize::from(has_key) + self.tree.gone_count);
         let peers = match self.source {
             Source::Demo if self.tree.hides_counts || peer_count == 0 => return "all nodes".to_owned(),
             Source::Demo => return format!("all {} nodes", peer_count + 1),
             _ if self.tree.hides_counts => "known peers".to_owned(),
-            _ if peer_count == 0 => return if has_key { "only you" } else { "no peers yet" }.to_owned(),
+            _ if peer_count == 0 => {
+                return if has_key || has_gone_peers { "only you" } else { "no peers yet" }.to_owned();
+            }
             Source::Crawl(_) if self.added_count > 0 => pluralize(peer_count, "crawled or known peer"),
             Source::Crawl(_) => pluralize(peer_count, "crawled peer"),
             Source::KnownPeers if known_count > MAX_FILTERED_PEERS => {
                 format!("{peer_count} of {known_count} known peers")
+            }
+            Source::KnownPeers if has_key && has_gone_peers && self.scene.small_network_size().is_some() => {
+                pluralize(peer_count, "peer")
             }
             Source::KnownPeers => pluralize(peer_count, "known peer"),
             Source::None => pluralize(peer_count, "returned peer"),

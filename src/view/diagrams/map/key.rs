@@ -44,6 +44,10 @@ enum Role {
     /// The map shows where a lookup would start.
     Preview,
     BelowLookup,
+    /// The map replaces a lookup that peers have outdated. Its sentence names up to this many of them in a row.
+    InPlaceOfLookup {
+        max_named: usize,
+    },
     /// The map is part of the tour. It has a line for each hop of the tour's `put`, instead of the route.
     Tour,
     Standalone,
@@ -52,6 +56,10 @@ enum Role {
 impl<'a> KeyMap<'a> {
     pub(crate) fn for_query(scene: &'a Scene<'a>, query: &'a Query) -> Self {
         Self { scene, target: scene.ui.target_of(query, scene.state), query: Some(query), role: Role::BelowLookup }
+    }
+
+    pub(super) fn in_place_of_lookup(scene: &'a Scene<'a>, query: &'a Query, max_named: usize) -> Self {
+        Self { role: Role::InPlaceOfLookup { max_named }, ..Self::for_query(scene, query) }
     }
 
     pub(crate) fn with_last_lookup(scene: &'a Scene<'a>, target: SortTarget) -> Self {
@@ -94,7 +102,8 @@ impl<'a> KeyMap<'a> {
                 tree.remove(&peer.position.distance(&self.target.position));
             }
         }
-        arrange_and_draw(canvas, area, self.scene, &Tree { is_compact: true, bracket: None, ..tree }, area.height)
+        let tree = Tree { is_compact: true, has_divider: true, bracket: None, ..tree };
+        arrange_and_draw(canvas, area, self.scene, &tree, area.height)
     }
 
     /// Returns the tree, and the sentence above it if it needs one.
@@ -145,7 +154,7 @@ impl<'a> KeyMap<'a> {
         match self.role {
             Role::Preview => self.scene.ui.is_in_tour(),
             Role::Tour => self.query.is_some(),
-            Role::BelowLookup | Role::Standalone => false,
+            Role::BelowLookup | Role::InPlaceOfLookup { .. } | Role::Standalone => false,
         }
     }
 
@@ -238,10 +247,15 @@ impl<'a> KeyMap<'a> {
     /// Returns the text above the tree, if any is needed. A map below a lookup needs it only if the copies have changed
     /// since the query ended, which makes the lookup's narration out of date.
     fn answer(&self, copies: &Copies, closer_faults: &[Mark]) -> Option<Answer> {
+        if let Role::InPlaceOfLookup { max_named } = self.role
+            && let Some(headline) = copies.describe_reached_newcomers(&self.format_key(), max_named)
+        {
+            return Some(Answer::new(headline, ""));
+        }
         let is_needed = match self.role {
             Role::Preview => false,
             Role::BelowLookup => self.query.is_some_and(|query| copies.have_changed_since(query)),
-            Role::Tour | Role::Standalone => true,
+            Role::Tour | Role::InPlaceOfLookup { .. } | Role::Standalone => true,
         };
         is_needed.then(|| match self.target.peer {
             Some(_) => Answer::new(format!("The network around the peer {}.", self.format_key()), ""),

@@ -55,6 +55,10 @@ impl Mark {
         matches!(self, Self::Holder | Self::ProviderHolder | Self::Sent | Self::OtherValue | Self::CutOffHolder)
     }
 
+    pub(super) fn is_gone(self) -> bool {
+        matches!(self, Self::Left | Self::Unreachable)
+    }
+
     /// Returns what is wrong with a demo node, if anything. If the network is partitioned, `own_side` is this node's
     /// partition, and an otherwise healthy node in another partition counts as cut off.
     pub(super) fn for_demo_fault(node: &DemoNode, own_side: Option<u32>) -> Option<Self> {
@@ -80,6 +84,11 @@ impl Mark {
             PeerStatus::Unreachable => Some(Self::Unreachable),
             PeerStatus::Connected | PeerStatus::Known => None,
         }
+    }
+
+    /// Returns whether a peer is drawn as gone. One that is only silent is not.
+    pub(super) fn is_peer_gone(peer: &Peer) -> bool {
+        Self::for_peer_fault(peer).is_some_and(Self::is_gone)
     }
 
     pub(super) fn glyph(self) -> &'static str {

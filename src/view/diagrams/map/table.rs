@@ -101,11 +101,17 @@ fn answer(scene: &Scene, tree: &Tree) -> Answer {
         return Answer::new("Each branch is one bucket of your routing table.", "");
     }
     let others = if scene.knows_all_nodes() { pluralize(tree.node_count(), "other node") } else { tree.scope.clone() };
-    let headline = match scene.state.buckets.entry_count() {
-        0 => "Your routing table is empty.".to_owned(),
-        count if count < tree.node_count() => format!("Your routing table has {count} of the {others}."),
+    let state = scene.state;
+    let entries = state.buckets.iter().flat_map(|bucket| &bucket.entries);
+    let is_counted = |id: &PeerId| tree.gone_count == 0 || !state.peers.get(id).is_some_and(Mark::is_peer_gone);
+    let headline = match entries.filter(|entry| is_counted(&entry.peer)).count() {
+        0 if state.buckets.entry_count() == 0 => "Your routing table is empty.".to_owned(),
+        0 => "Your routing table has only peers that are gone.".to_owned(),
+        count if count + tree.gone_count < tree.node_count() => {
+            format!("Your routing table has {count} of the {others}.")
+        }
         1 | 2 => format!("Your routing table has the {others}."),
         _ => format!("Your routing table has all {others}."),
     };
-    Answer::new(headline, format!("Each bucket has {}.", pluralize(scene.state.session.k, "slot")))
+    Answer::new(headline, format!("Each bucket has {}.", pluralize(state.session.k, "slot")))
 }

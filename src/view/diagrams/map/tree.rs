@@ -18,6 +18,8 @@ pub(super) struct Tree {
     pub(super) id_bits: u16,
     /// Says which nodes are counted, as in "all 200 nodes".
     pub(super) scope: String,
+    /// The number of known peers that are gone, which `scope` does not count.
+    pub(super) gone_count: usize,
     /// The word that follows the size of a pile: "nodes", or "known" as in "72 known".
     pub(super) unit: &'static str,
     /// The levels, indexed by common prefix length with the center. A node that is itself the center is in no level.
@@ -40,7 +42,7 @@ pub(super) struct Tree {
     pub(super) is_below_lookup: bool,
     /// Whether the heading is on a divider above the map.
     pub(super) has_divider: bool,
-    /// Whether the map has no rows for a heading or a bracket.
+    /// Whether the map is meant to name every node in few rows. It then reserves none for a bracket that it lacks.
     pub(super) is_compact: bool,
     /// Whether to omit the sentence below the tree that describes the route.
     pub(super) hides_route: bool,
@@ -112,6 +114,7 @@ impl Tree {
             position,
             id_bits: KEY_BITS,
             scope: String::new(),
+            gone_count: 0,
             unit: "nodes",
             levels: Vec::new(),
             nodes: BTreeMap::new(),
@@ -140,7 +143,8 @@ impl Tree {
 
     /// Returns the left and right parts of the heading, worded to fit into `width` columns together.
     pub(super) fn heading(&self, width: usize) -> (String, &'static str) {
-        let scope = &self.scope;
+        let gone = if self.gone_count > 0 { format!(", {} gone", self.gone_count) } else { String::new() };
+        let scope = &format!("{}{gone}", self.scope);
         let sorted = format!("{scope}, by hash");
         let rule = "matching bit goes right: closer →";
         let wordings = [(&sorted, rule), (scope, rule), (&sorted, "closer →"), (scope, "closer →")];
@@ -175,6 +179,23 @@ impl Tree {
         if self.nodes.remove(distance).is_some() {
             self.level_mut(distance.leading_zeros()).count -= 1;
         }
+    }
+
+    #[must_use]
+    pub(super) fn without_gone_nodes(&self) -> Self {
+        let mut tree = self.clone();
+        for (distance, _) in self.nodes.iter().filter(|(_, node)| node.mark.is_gone()) {
+            tree.remove(distance);
+        }
+        tree
+    }
+
+    pub(super) fn has_claims(&self) -> bool {
+        self.nodes.values().any(|node| node.name.claim.is_some())
+    }
+
+    pub(super) fn has_bracket_row(&self) -> bool {
+        !self.is_compact || self.bracket.is_some()
     }
 
     /// Returns the mark to draw for a node. If this node holds or provides the record, the mark for that replaces `@`,

@@ -139,8 +139,8 @@ impl Activity {
 
 /// Returns when a peer arrived, if that was shortly before `time`.
 fn arrival_before(scene: &Scene, peer: PeerId, time: Timestamp) -> Option<Timestamp> {
-    let is_arrival = |entry: &&Turnover| matches!(entry.kind, TurnoverKind::Joined | TurnoverKind::Back);
-    let arrival = recent_turnover(scene).filter(is_arrival).find(|entry| entry.peer == peer && entry.at <= time)?;
+    let arrival =
+        recent_turnover(scene).find(|entry| entry.kind.is_arrival() && entry.peer == peer && entry.at <= time)?;
     (time.since(arrival.at) < HANDOVER_DELAY).then_some(arrival.at)
 }
 

@@ -2,7 +2,7 @@
 
 use ratatui::layout::Rect;
 
-use super::{incoming, is_browsed, is_narrated};
+use super::{incoming, is_browsed, is_narrated, rows};
 use crate::view::{Scene, diagrams::lookup, widgets::canvas::to_u16};
 use kadscope_engine::state::Query;
 
@@ -25,7 +25,7 @@ pub(super) struct ListHeights {
 
 impl ListHeights {
     pub(super) fn new(scene: &Scene, area: Rect, followed: Option<&Query>, puts_peers_first: bool) -> Self {
-        let query_count = to_u16(scene.state.queries.len());
+        let query_count = to_u16(rows::count(scene));
         let mut heights = Self {
             queries: query_limit(scene, area, followed).min(query_count),
             incoming: 0,
@@ -53,13 +53,18 @@ impl ListHeights {
 
     /// Divides a fixed number of rows between the two lists.
     pub(super) fn with_total(scene: &Scene, area: Rect, followed: &Query, total: u16) -> Self {
-        let query_count = to_u16(scene.state.queries.len());
+        let query_count = to_u16(rows::count(scene));
         let queries = essential_queries(scene, Some(followed)).min(total);
         let mut heights =
             Self { queries, incoming: 0, hidden_incoming: incoming::count(scene, area), has_room_for_divider: true };
         heights.show_incoming((total - queries).min(1));
         heights.share(total - queries - heights.incoming, query_count);
         heights
+    }
+
+    /// Returns the lines of both lists and the divider.
+    pub(super) fn total(&self) -> u16 {
+        self.queries + self.incoming + DIVIDER_HEIGHT
     }
 
     /// Returns the maximum number of lines that the incoming requests may take from the lookup. In a small network, the
@@ -75,7 +80,7 @@ impl ListHeights {
 
     /// Returns the lines of `area` that are left after both lists, the divider, and a lookup of `lookup_height` lines.
     fn spare(&self, area: Rect, lookup_height: u16) -> u16 {
-        area.height.saturating_sub(self.queries + self.incoming + DIVIDER_HEIGHT).saturating_sub(lookup_height)
+        area.height.saturating_sub(self.total()).saturating_sub(lookup_height)
     }
 
     /// Splits `spare` lines evenly between the two lists. If one list cannot fill its half, the other gets the rest.

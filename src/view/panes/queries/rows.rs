@@ -1,5 +1,8 @@
 //! Chooses the queries to list when not all of them fit.
 
+use std::collections::HashSet;
+
+use super::{is_browsed, shows_table};
 use crate::{
     ui::{Pane, Row, RowAnchor},
     view::{
@@ -11,7 +14,10 @@ use crate::{
         },
     },
 };
-use kadscope_engine::{dht::Cause, dht::QueryId, state::Query};
+use kadscope_engine::{
+    dht::{Cause, Kind, QueryId},
+    state::Query,
+};
 
 /// The queries that fit in a list, and counts of the hidden queries.
 pub(super) struct VisibleQueries<'a> {
@@ -44,7 +50,7 @@ impl<'a> VisibleQueries<'a> {
         let remaining = if hidden_running > 0 { reserved } else { height.saturating_sub(used) };
         let finished_count = finished.len();
         if !frame::has_focus(scene, Pane::Queries) {
-            finished = chooser.without_surplus_routine(finished, remaining);
+            finished = chooser.without_surplus_routine(without_done_chores(scene, finished), remaining);
         }
         let lower = chooser.window(&finished, remaining, clicked_line.map(|line| line.saturating_sub(to_u16(used))));
 
@@ -119,6 +125,31 @@ impl Chooser<'_> {
         }
         kept
     }
+}
+
+/// Returns the number of queries that have a row if there is room.
+pub(super) fn count(scene: &Scene) -> usize {
+    without_done_chores(scene, scene.state.queries.iter().collect()).len()
+}
+
+/// Removes the automatic bootstraps and checks that have succeeded, unless the user is looking through the queries.
+/// Earlier failures of the same chore go too, or they would seem to be the latest news. `queries` are newest first.
+fn without_done_chores<'a>(scene: &Scene, mut queries: Vec<&'a Query>) -> Vec<&'a Query> {
+    if !scene.is_regular_node() || is_browsed(scene) || shows_table(scene) {
+        return queries;
+    }
+    let mut done = HashSet::new();
+    queries.retain(|query| {
+        let is_chore = is_background(query) && matches!(query.kind, Kind::Bootstrap | Kind::Get);
+        if !is_chore || query.finished.is_none() {
+            return true;
+        }
+        if query.verdict.as_ref().is_some_and(|verdict| verdict.is_ok()) {
+            done.insert(query.key.bytes());
+        }
+        !done.contains(query.key.bytes()) || scene.ui.selected_query() == Some(query.id)
+    });
+    queries
 }
 
 /// Returns whether the node started a query by itself.

@@ -128,7 +128,8 @@ fn crawled_peer_or_guest_can_take_a_name() {
     let visit = |peer| {
         let agent = Some(agent("bob"));
         let protocols = Vec::new();
-        let visited = VisitedPeer { peer, is_reachable: true, address: None, agent, protocols, table: None, failure: None };
+        let visited =
+            VisitedPeer { peer, is_reachable: true, address: None, agent, protocols, table: None, failure: None };
         Event::Crawled(Box::new(visited))
     };
     world.apply(81.0, visit(id(1)));

@@ -5,6 +5,7 @@ use kadscope::ui::action::Effect;
 use kadscope_engine::{
     dht::{PROTOCOL, StoredRecord},
     event::Tone,
+    testing::query_started_by,
 };
 
 use super::{
@@ -277,4 +278,20 @@ fn tree_leaves_out_the_peers_of_other_dhts() {
     apply_goodbye(&mut world, 60.0, 4);
     assert_shows(&tall(&world).pane_text(Pane::Peers), "user2");
     assert_shows(&tall(&world.with_pane(Pane::Nodes)).text(), "Your routing table has the 1 known peer.");
+}
+
+#[test]
+fn failed_bootstrap_has_a_row_until_one_succeeds() {
+    let mut world = with_peers(1);
+    let mut bootstrap = |number: u64, phase: Phase| {
+        let responses = u32::from(matches!(phase, Phase::Answered { .. }));
+        let key = Key::new(id(0).to_bytes());
+        world.apply(80.0, query_started_by(Cause::Automatic, QueryId(number), Kind::Bootstrap, key, vec![id(1)]));
+        world.send(80.0, number, RpcKind::FindNode, id(1), ASKED);
+        world.send(80.0, number, RpcKind::FindNode, id(1), phase);
+        world.finish_query(80.0, number, responses, 1 - responses);
+        tall(&world).pane_text(Pane::Queries)
+    };
+    assert_shows(&bootstrap(1, Phase::Failed { failure: Failure::Closed }), "✗ bootstrap");
+    assert_hides(&bootstrap(2, answered(Vec::new())), "bootstrap");
 }

@@ -19,6 +19,7 @@ mod late;
 mod network;
 mod numbers;
 mod peers;
+mod present;
 mod providers;
 mod random;
 mod rows;
@@ -37,7 +38,7 @@ async fn play(setup: Setup, steps: &[impl AsRef<str>]) -> Network {
 async fn begin(setup: Setup, steps: &[impl AsRef<str>]) -> Network {
     let mut network = Network::start(setup).await;
     for step in steps {
-        play_checked(&mut network, step.as_ref()).await;
+        Box::pin(play_checked(&mut network, step.as_ref())).await;
     }
     network
 }

@@ -106,7 +106,7 @@ impl Copies<'_> {
     }
 
     /// Says who provides the key, or else who used to. Returns `None` if no provider is known.
-    fn describe_providers(&self, name: &str) -> Option<String> {
+    pub(super) fn describe_providers(&self, name: &str) -> Option<String> {
         let provisions = [Provision::Active, Provision::Gone, Provision::Withdrawn];
         let provision = provisions.into_iter().find(|provision| self.providers.with(*provision).next().is_some())?;
         let providers: Vec<PeerId> = self.providers.with(provision).collect();
@@ -171,12 +171,12 @@ impl Copies<'_> {
         }
     }
 
-    /// Returns a phrase such as "2 of the 4 known peers". Like the tree's heading, it also counts those that are gone.
+    /// Returns a phrase such as "2 of the 4 known peers". Like the tree's heading, it leaves out those that are gone.
     fn describe_known_holders(&self) -> String {
         let held = self.holders().count() - usize::from(self.has_own_copy());
         let is_short =
             self.is_expected() && self.closest.iter().any(|peer| self.is_checked(peer) && !self.has_copy(peer));
-        match self.scene.state.peers.len().max(held) {
+        match self.scene.state.peers.iter().filter(|peer| !Mark::is_peer_gone(peer)).count().max(held) {
             1 => "the only known peer".to_owned(),
             2 if held == 2 => "both known peers".to_owned(),
             total if held == total => format!("all {total} known peers"),

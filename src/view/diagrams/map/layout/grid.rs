@@ -109,7 +109,8 @@ impl RowBudget {
         let has_hops = tree.requests.is_some() && spare >= MIN_HOP_ROWS && starts_far_from_key(tree, columns);
         let hop_rows = if has_hops { (height / ROWS_PER_HOP).min(spare - 1).max(MIN_HOP_ROWS) } else { 0 };
         spare -= hop_rows;
-        let has_heading = spare > 0 && !tree.is_compact && !tree.has_divider;
+        let claim_rows = usize::from(tree.is_compact && tree.has_claims());
+        let has_heading = spare > claim_rows && !tree.has_divider;
         spare -= usize::from(has_heading);
         let has_route = spare > 0 && tree.route.is_some() && !tree.hides_route;
         spare -= usize::from(has_route);
@@ -126,9 +127,9 @@ fn starts_far_from_key(tree: &Tree, columns: &[Column]) -> bool {
     columns.iter().take_while(|column| !column.has_any_closest(tree)).any(|column| column.has_this_node(tree))
 }
 
-/// Returns what remains of `height` after one row for the names, and one for the bracket unless the map is compact.
+/// Returns what remains of `height` after one row for the names, and any for the bracket.
 fn rows_above_names(tree: &Tree, height: usize) -> usize {
-    height - 1 - usize::from(!tree.is_compact)
+    height - 1 - usize::from(tree.has_bracket_row())
 }
 
 impl<'a> Grid<'a> {

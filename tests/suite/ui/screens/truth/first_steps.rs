@@ -12,7 +12,7 @@ fn lookup(node: &NodeHarness) -> String {
 }
 
 /// Joins the lines of a pane, so that a sentence can be found wherever it wraps.
-fn unwrapped(pane: &str) -> String {
+pub(super) fn unwrapped(pane: &str) -> String {
     pane.split(['│', '\n', ' ']).filter(|word| !word.is_empty()).collect::<Vec<_>>().join(" ")
 }
 
@@ -124,8 +124,8 @@ async fn headline_and_tree_count_the_same_peers() {
     }
 
     let f6 = draw(&world_of(&alice).with_pane(Pane::Nodes)).text();
-    assert_shows(&f6, "on 2 of the 4 known peers, and on this node.");
-    assert_shows(&f6, "4 known peers, by hash");
+    assert_shows(&f6, "on both known peers, and on this node.");
+    assert_shows(&f6, "you and 2 peers, 2 gone, by hash");
 }
 
 #[tokio::test]
