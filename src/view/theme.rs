@@ -32,7 +32,12 @@ pub struct Colors {
     accent: Option<Color>,
     active: Option<Color>,
     frame: Option<Color>,
+    /// The colors that the buckets take in turn, if the theme has room for them beside its roles.
+    pub buckets: Option<[Color; BUCKET_COLOR_COUNT]>,
 }
+
+/// Further colors would look like each other, or like a state.
+pub(super) const BUCKET_COLOR_COUNT: usize = 4;
 
 const DEFAULT_ACCENT: Color = Color::Indexed(33);
 const DEFAULT_ACTIVE: Color = Color::Rgb(0xbd, 0x7a, 0x00);
@@ -67,6 +72,12 @@ impl Colors {
         accent: None,
         active: None,
         frame: None,
+        buckets: Some([
+            Color::Rgb(0x00, 0x98, 0xa0),
+            Color::Rgb(0xd4, 0x60, 0x9c),
+            Color::Rgb(0x84, 0x88, 0x0c),
+            Color::Rgb(0x74, 0x78, 0xc0),
+        ]),
     };
 
     /// The replacement for [`Self::TERMINAL`] in terminals with 16 colors. The accent is cyan, because the blue of
@@ -81,6 +92,7 @@ impl Colors {
         accent: Some(Color::Cyan),
         active: Some(Color::Yellow),
         frame: Some(Color::Reset),
+        buckets: None,
     };
 
     const DARK: Self = Self {
@@ -93,6 +105,7 @@ impl Colors {
         accent: Some(Color::Indexed(75)),
         active: Some(Color::Indexed(214)),
         frame: Some(Color::Indexed(240)),
+        buckets: Some([Color::Indexed(37), Color::Indexed(175), Color::Indexed(142), Color::Indexed(104)]),
     };
 
     const LIGHT: Self = Self {
@@ -105,6 +118,12 @@ impl Colors {
         accent: Some(Color::Indexed(25)),
         active: Some(Color::Indexed(130)),
         frame: Some(Color::Indexed(248)),
+        buckets: Some([
+            Color::Rgb(0x00, 0x72, 0x72),
+            Color::Rgb(0xc4, 0x2c, 0x80),
+            Color::Rgb(0x6c, 0x70, 0x00),
+            Color::Rgb(0x5c, 0x60, 0xb0),
+        ]),
     };
 
     const HIGH_CONTRAST: Self = Self {
@@ -117,6 +136,7 @@ impl Colors {
         accent: Some(Color::Indexed(123)),
         active: Some(Color::Indexed(228)),
         frame: Some(Color::Indexed(248)),
+        buckets: None,
     };
 
     /// The default of `--present`: weak projectors show dark text on white best.
@@ -130,6 +150,7 @@ impl Colors {
         accent: Some(Color::Indexed(19)),
         active: Some(Color::Rgb(0x78, 0x2e, 0x00)),
         frame: Some(Color::Indexed(240)),
+        buckets: None,
     };
 
     /// A dark theme in blue, yellow and orange, which stay distinct with red-green color blindness. Roles that share a
@@ -139,6 +160,7 @@ impl Colors {
         bad: Color::Indexed(208),
         mark: Color::Indexed(228),
         active: Some(Color::Indexed(228)),
+        buckets: None,
         ..Self::DARK
     };
 
@@ -182,6 +204,8 @@ impl Colors {
         // color in that case, so that they do not look like failures.
         let distinct_from_bad =
             |color: Color, fallback: Color| if visible(color) == bad { fallback } else { visible(color) };
+        // On an unknown background, the approximations of the buckets' colors could be unreadable.
+        let has_bucket_colors = color_count > if self.background == Color::Reset { 256 } else { 16 };
 
         Self {
             background,
@@ -193,10 +217,12 @@ impl Colors {
             accent: Some(visible(self.accent())),
             active: Some(distinct_from_bad(self.active(), Color::Yellow)),
             frame: Some(visible(self.frame())),
+            buckets: if has_bucket_colors { self.buckets.map(|colors| colors.map(visible)) } else { None },
         }
     }
 
     /// Sets the color of a role. Both arguments use the syntax of the configuration file, as in `good` and `#5fafff`.
+    /// The buckets lose their colors, which could now be taken for that role.
     ///
     /// # Errors
     /// If the role or the color is invalid, returns a message that describes the valid values.
@@ -215,6 +241,7 @@ impl Colors {
             "frame" => self.frame = Some(color?),
             _ => return Err("expected one of: background, text, quiet, good, bad, mark, accent, active, frame"),
         }
+        self.buckets = None;
         Ok(())
     }
 }
@@ -305,6 +332,7 @@ pub struct Theme {
     pub(crate) has_color: bool,
     text: Color,
     background: Color,
+    buckets: Option<[Color; BUCKET_COLOR_COUNT]>,
     /// Whether dimmed text is avoided.
     is_undimmed: bool,
 }
@@ -331,6 +359,7 @@ impl Theme {
             has_color: true,
             text: colors.text,
             background: colors.background,
+            buckets: colors.buckets,
             ..plain
         }
     }
@@ -359,8 +388,14 @@ impl Theme {
             has_color: false,
             text: Color::Reset,
             background: Color::Reset,
+            buckets: None,
             is_undimmed: false,
         }
+    }
+
+    /// Returns the style that links a bucket's number to its branch of the tree, if the theme has one.
+    pub(crate) fn bucket(&self, cpl: u16) -> Option<Style> {
+        self.buckets.map(|colors| Style::new().fg(colors[usize::from(cpl) % BUCKET_COLOR_COUNT]))
     }
 
     /// Returns whether the background is known to be light.

@@ -10,7 +10,7 @@ use ratatui::{
     style::{Color, Modifier, Style},
 };
 
-use crate::view::{Colors, widgets::text};
+use crate::view::{Colors, theme::BUCKET_COLOR_COUNT, widgets::text};
 
 // These lengths are in pixels.
 const CELL_WIDTH: usize = 9;
@@ -39,6 +39,7 @@ const CLASSES: Palette = Palette {
     active: "w",
     bad: "r",
     mark: "m",
+    buckets: ["h", "i", "j", "k"],
 };
 const BOLD_CLASS: char = 'b';
 const UNDERLINED_CLASS: char = 'u';
@@ -56,6 +57,7 @@ pub struct Palette {
     pub active: &'static str,
     pub bad: &'static str,
     pub mark: &'static str,
+    pub buckets: [&'static str; BUCKET_COLOR_COUNT],
 }
 
 impl Palette {
@@ -69,6 +71,7 @@ impl Palette {
         active: "#f0b03f",
         bad: "#ff7a70",
         mark: "#d58cff",
+        buckets: ["#3cc4cc", "#f08cc0", "#b8bc48", "#9ca0ec"],
     };
     pub const LIGHT: Self = Self {
         background: "#fcfcfa",
@@ -80,6 +83,7 @@ impl Palette {
         active: "#9a5b00",
         bad: "#b3261e",
         mark: "#8a2bb8",
+        buckets: ["#007272", "#c42c80", "#6c7000", "#5c60b0"],
     };
 
     /// Returns this palette's color for a style of the default theme. The style's role, such as `good`, is recognized
@@ -94,7 +98,10 @@ impl Palette {
             color if color == theme.mark => self.mark,
             color if color == theme.frame() => self.frame,
             color if color == theme.quiet || style.add_modifier.contains(Modifier::DIM) => self.quiet,
-            _ => self.text,
+            color => {
+                let bucket = theme.buckets.into_iter().flatten().position(|bucket| bucket == color);
+                bucket.map_or(self.text, |index| self.buckets[index])
+            }
         }
     }
 }

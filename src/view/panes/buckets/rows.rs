@@ -274,7 +274,8 @@ pub(super) fn bucket_line(scene: &Scene, layout: &TableLayout, cpl: u16) -> Line
     let bucket = layout.table.buckets.get(cpl);
     let k = state.session.k;
 
-    let mut line = Line::from(vec![Span::raw(" "), Span::styled(bucket_label(scene, cpl), theme.accent)]);
+    let label = Span::styled(bucket_label(scene, cpl), theme.bucket(cpl).unwrap_or(theme.accent));
+    let mut line = Line::from(vec![Span::raw(" "), label]);
     if layout.prefix > 0 {
         line.push_span(" ".repeat(layout.number + 2 - line.width()));
         line.spans.extend(bits::subtree_prefix(theme, layout.table.owner, cpl, state.short_ids()));

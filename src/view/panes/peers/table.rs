@@ -276,8 +276,10 @@ fn bucket(scene: &Scene, row: &PeerRow) -> Line<'static> {
     if is_pending(&row.id, row.cpl, scene.state) {
         return Line::styled("pending", scene.theme.active);
     }
-    let is_in_table = entries.iter().any(|entry| entry.peer == row.id);
-    Line::styled(if is_in_table { format!("#{}", row.cpl) } else { "–".to_owned() }, scene.theme.quiet)
+    if entries.iter().all(|entry| entry.peer != row.id) {
+        return Line::styled("–", scene.theme.quiet);
+    }
+    Line::styled(format!("#{}", row.cpl), scene.theme.bucket(row.cpl).unwrap_or(scene.theme.quiet))
 }
 
 fn agent(scene: &Scene, peer: &Peer) -> String {

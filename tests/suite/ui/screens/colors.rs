@@ -94,7 +94,9 @@ fn default_colors_can_be_told_apart_in_popular_palettes() {
             assert!(contrast(color, background) >= 3.0, "{name}: {color} has {:.2}", contrast(color, background));
             assert!(distance(rgb(color), rgb(text)) > 60.0, "{name}: {color} looks like normal text");
         }
-        assert!(contrast(colors.quiet, background) >= 3.0, "{name}");
+        for color in colors.buckets.expect("the buckets have colors").into_iter().chain([colors.quiet]) {
+            assert!(contrast(color, background) >= 3.0, "{name}: {color}");
+        }
         assert!(contrast(colors.frame(), background) >= MIN_FRAME_CONTRAST, "{name}");
     }
 }
@@ -159,6 +161,51 @@ fn glyphs_and_words_have_color_of_their_role() {
     }
     assert!(wrong.is_empty(), "{wrong:#?}");
     assert!(unseen.is_empty(), "on no screen: {unseen:?}");
+}
+
+/// Returns the symbols that are drawn in one of `colors` within `area`.
+fn symbols_in(frame: &Frame, area: Rect, colors: &[Color]) -> String {
+    area.positions().map(|at| &frame.buffer[at]).filter(|cell| colors.contains(&cell.fg)).map(Cell::symbol).collect()
+}
+
+fn fixture(wanted: &str) -> &'static World {
+    &FIXTURES.iter().find(|fixture| fixture.name == wanted).expect("the fixture should exist").world
+}
+
+#[test]
+fn bucket_has_one_color_in_all_panes() {
+    for colors in [Colors::TERMINAL, built_in("dark").limited(256), built_in("light")] {
+        let frame = fixture("tour-start").draw(160, 45, &Theme::new(&colors));
+        let bucket_colors = colors.buckets.expect("the buckets have colors");
+        // Peers shows entries of only these buckets.
+        for cpl in [1, 3, 4] {
+            let color = bucket_colors[cpl % bucket_colors.len()];
+            for pane in [Pane::Peers, Pane::Buckets, Pane::Queries] {
+                assert_shows(&symbols_in(&frame, frame.pane_area(pane), &[color]), &format!("#{cpl}"));
+            }
+        }
+
+        let tree = symbols_in(&frame, frame.pane_area(Pane::Queries), &bucket_colors);
+        assert_shows(&tree, "•");
+        assert_shows(&tree, "│");
+        assert!(!tree.contains(['○', '●', '@']), "{tree}");
+    }
+}
+
+#[test]
+fn tree_of_a_key_has_no_buckets() {
+    let frame = fixture("map-key").draw(120, 40, &Theme::color());
+    assert_shows(&frame.text(), "◆ key");
+    assert_eq!(symbols_in(&frame, frame.buffer.area, &Colors::TERMINAL.buckets.expect("the buckets have colors")), "");
+}
+
+#[test]
+fn buckets_have_no_colors_where_they_could_be_mistaken() {
+    let limited = [Colors::TERMINAL.limited(256), Colors::TERMINAL.limited(16), built_in("dark").limited(16)];
+    let others = ["high-contrast", "high-contrast-light", "color-blind"].map(built_in);
+    for colors in limited.into_iter().chain(others).chain([example_theme(&[])]) {
+        assert_eq!(colors.buckets, None, "{colors:?}");
+    }
 }
 
 /// Returns the example theme that `kadscope config` prints, without some of its roles.

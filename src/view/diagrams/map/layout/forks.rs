@@ -52,7 +52,7 @@ fn line_style(grid: &Grid, columns: &Range<usize>) -> Style {
     } else if columns.clone().all(is_selected) {
         grid.theme.strong
     } else {
-        grid.theme.frame
+        grid.bucket_style(columns.clone()).unwrap_or(grid.theme.frame)
     }
 }
 

@@ -12,7 +12,7 @@
 
 use std::ops::Range;
 
-use ratatui::style::Style;
+use ratatui::{style::Style, text::Span};
 
 use super::{
     MIN_SIZE, Room,
@@ -328,6 +328,19 @@ impl<'a> Grid<'a> {
     /// Returns the row of the lowest fork above a column.
     pub(super) fn fork_y_of(&self, index: usize) -> usize {
         self.fork_y(self.depths[index])
+    }
+
+    /// Returns the color of the bucket that these columns belong to. The branches around a key are not buckets.
+    pub(super) fn bucket_style(&self, columns: Range<usize>) -> Option<Style> {
+        let cpl = *self.columns[columns.start].cpls.start();
+        let is_one_bucket = !self.tree.is_around_key() && *self.columns[columns.end - 1].cpls.end() == cpl;
+        if is_one_bucket { self.theme.bucket(cpl) } else { None }
+    }
+
+    /// Returns the glyph of a node in a column. A plain node has the color of its bucket.
+    pub(super) fn glyph(&self, index: usize, mark: Mark) -> Span<'static> {
+        let bucket_style = if mark == Mark::Plain { self.bucket_style(index..index + 1) } else { None };
+        Span::styled(mark.glyph(), bucket_style.unwrap_or(mark.style(self.theme)))
     }
 
     pub(super) fn trunk_style(&self) -> Style {

@@ -133,6 +133,7 @@ fn draw_buckets(drawing: &mut Drawing, grid: &Grid, y: usize) {
         let cells = grid.spans[first].start..grid.spans[last].end;
         let cpls = *run[0].cpls.start()..=*run[run.len() - 1].cpls.end();
         let top = (first..=last).map(|index| grid.fork_y_of(index)).min().unwrap_or(0);
+        let style = grid.bucket_style(first..last + 1).unwrap_or(theme.accent);
         first = last + 1;
         if run[0].shape == Shape::Center {
             continue;
@@ -141,7 +142,7 @@ fn draw_buckets(drawing: &mut Drawing, grid: &Grid, y: usize) {
         let label = format_bucket_label(grid, &cpls, cells.len());
         let is_selected = tree.selected_level.is_some_and(|cpl| cpls.contains(&cpl));
         let x = cells.start + (cells.len() - text::width(&label)) / 2;
-        drawing.put(x, y, Span::styled(label, if is_selected { theme.selected } else { theme.accent }));
+        drawing.put(x, y, Span::styled(label, if is_selected { theme.selected } else { style }));
         drawing.on_click_behind(cells, top..y + 1, tree.levels[usize::from(*cpls.start())].on_branch_click);
     }
 }

@@ -39,7 +39,7 @@ fn draw_node(drawing: &mut Drawing, grid: &Grid, index: usize, node: &Node) {
     let Grid { tree, theme, .. } = *grid;
     let mark = tree.drawn_mark(node);
     drawing.marks.insert(mark);
-    drawing.put(grid.stem_x(index), grid.ground - 1, mark.to_span(theme));
+    drawing.put(grid.stem_x(index), grid.ground - 1, grid.glyph(index, mark));
     if tree.hides_names && node.mark == Mark::Plain {
         return;
     }

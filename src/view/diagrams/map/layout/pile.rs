@@ -162,7 +162,7 @@ impl Pile<'_> {
             drawing.marks.insert(mark);
             let blank = if text::width(&node.name.id) + 2 <= self.width() { " " } else { "" };
             let name = Span::styled(node.name.fit_with_id(self.width() - 2), name_style(self.grid, node));
-            let line = Line::from(vec![mark.to_span(self.grid.theme), Span::raw(blank), name]);
+            let line = Line::from(vec![self.grid.glyph(self.index, mark), Span::raw(blank), name]);
             let cells = drawing.put_centered(self.grid, self.index, self.note_y, line);
             drawing.on_click(cells, self.note_y..self.note_y + 1, node.on_click);
             self.note_y += 1;
@@ -219,7 +219,7 @@ impl Pile<'_> {
     fn draw_row(&self, drawing: &mut Drawing, glyphs: &[Glyph], left: usize, y: usize, stride: usize) {
         for (x, glyph) in (left..).step_by(stride).zip(glyphs) {
             drawing.marks.insert(glyph.mark);
-            drawing.put(x, y, glyph.mark.to_span(self.grid.theme));
+            drawing.put(x, y, self.grid.glyph(self.index, glyph.mark));
             if glyph.mark != Mark::Plain {
                 drawing.on_click(x..x + 1, y..y + 1, glyph.on_click);
             }
@@ -331,17 +331,19 @@ impl Pile<'_> {
     fn draw_mass(&self, drawing: &mut Drawing, first_row: usize) -> usize {
         let Grid { scale, theme, ground, .. } = *self.grid;
         let per_row = scale.nodes_per_row();
+        let bucket_style = self.grid.bucket_style(self.index..self.index + 1);
         for row in first_row..scale.rows(self.count) {
             let count = (self.count - row * per_row).min(per_row);
             let span = if let Scale::Braille { width } = scale {
-                Span::styled((0..width).map(|cell| braille_cell(count, cell, width)).collect::<String>(), theme.quiet)
+                let dots: String = (0..width).map(|cell| braille_cell(count, cell, width)).collect();
+                Span::styled(dots, bucket_style.unwrap_or(theme.quiet))
             } else {
                 let glyph = match (count * STEPS_PER_CELL).div_ceil(per_row) {
                     steps @ ..STEPS_PER_CELL if theme.charset == Charset::Unicode => BAR_TOPS[steps - 1],
                     steps if steps <= STEPS_PER_CELL / 2 => BAR_TOPS[0],
                     _ => scale::bar_glyph(theme),
                 };
-                Span::styled(glyph.repeat((self.width() - 2).min(MAX_BAR_WIDTH)), theme.frame)
+                Span::styled(glyph.repeat((self.width() - 2).min(MAX_BAR_WIDTH)), bucket_style.unwrap_or(theme.frame))
             };
             drawing.put_centered(self.grid, self.index, ground - 1 - row, span);
         }
