@@ -240,6 +240,9 @@ fn only_enter_starts_the_tour() {
 
     harness.start_query(1, Kind::Put);
     harness.finish_query(1);
+    harness.perform(Action::Back);
+    let remark = harness.ui.status_message().map(|remark| remark.text.as_str());
+    assert_eq!(remark, Some("the tour is paused: Enter resumes it, and Esc again ends it"));
     assert_eq!(harness.press_enter(), NO_COMMANDS, "Enter only shows the first caption");
     assert!(harness.ui.is_in_tour());
     assert!(harness.ui.is_tour_offered());

@@ -264,9 +264,9 @@ fn list_row(scene: &Scene, query: &Query, is_drawn: bool, name_width: usize, wid
     } else {
         text::format_short_duration(query.elapsed(now))
     };
-    let number = query.id.to_string();
-    let ending =
-        [format!("{number}  {time:>6}"), time].into_iter().find(|ending| line.width() + 2 + ending.len() <= width);
+    // At a glance, `#1` would be taken for a bucket.
+    let numbered = is_browsed(scene).then(|| format!("{}  {time:>6}", query.id));
+    let ending = numbered.into_iter().chain([time]).find(|ending| line.width() + 2 + ending.len() <= width);
     if let Some(ending) = ending {
         line.push_span(Span::styled(format!("{ending:>0$}", width - line.width()), theme.quiet));
     }

@@ -157,7 +157,8 @@ pub(crate) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene, pane: Pane, r
                 .sorts(sort, PeerColumn::Ping)
                 .width(min_ping_width)
                 .up_to(7)
-                .pinned_if(sort.column == PeerColumn::Ping),
+                .pinned_if(sort.column == PeerColumn::Ping)
+                .only_if(!is_demo || is_detailed || sort.column == PeerColumn::Ping),
             |row, _| row.peer.and_then(Peer::current_rtt).map(|rtt| quiet(text::format_short_duration(rtt))),
         );
     let columns = if is_detailed { with_details(columns, scene, &peers) } else { columns };

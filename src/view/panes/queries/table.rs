@@ -5,7 +5,7 @@ use ratatui::{
     text::{Line, Text},
 };
 
-use super::rows::VisibleQueries;
+use super::{is_browsed, rows::VisibleQueries};
 use crate::{
     ui::Pane,
     view::{
@@ -40,7 +40,9 @@ pub(super) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene) -> Overflow {
 
     let columns = Columns::<QueryRow>::new()
         .with(Column::text("status").title("").width(1), |row, _| Line::from(glyph(scene, row.query)))
-        .with(Column::number("#").expendability(4).width(number_width), |row, _| row.query.id.to_string())
+        .with(Column::number("#").expendability(4).width(number_width).only_if(is_browsed(scene)), |row, _| {
+            row.query.id.to_string()
+        })
         .with(Column::text("kind").expendability(2).width(kind_width), |row, _| row.query.verb())
         .with(Column::text("key").expendability(3).width(key_width), |row, width| {
             KeyText(request_status::format_key(scene, &row.query.key, width))

@@ -121,3 +121,26 @@ fn names_in_the_routing_table_stand_in_columns() {
     let full_rows: BTreeSet<Vec<usize>> = table.lines().filter(|line| line.contains("4/4")).map(columns).collect();
     assert_eq!(full_rows.len(), 1, "{table}");
 }
+
+#[test]
+fn narrow_table_of_a_demo_has_pings_only_while_sorted_by_them() {
+    let peers = |world: &World| world.draw(160, 45, &Theme::color()).pane_text(Pane::Peers);
+    let mut world = tour();
+    assert_hides(&peers(&world), "ping");
+    assert_shows(&peers(&world.clone().with_zoomed(Pane::Peers)), "ping");
+
+    world = world.with_pane(Pane::Peers);
+    let is_sorted_by_ping = |_: &usize| {
+        world.perform(Action::SortByNextColumn);
+        peers(&world).contains("ping")
+    };
+    assert_eq!((0..4).filter(is_sorted_by_ping).count(), 1);
+}
+
+#[test]
+fn query_has_its_number_only_while_the_pane_has_the_focus() {
+    let mut world = panes::lan(1..=3);
+    world.start_query(80.0, 77, Kind::Get, "color");
+    assert_hides(&world.screen(160, 45), "#77");
+    assert_shows(&world.with_pane(Pane::Queries).screen(160, 45), "#77");
+}
