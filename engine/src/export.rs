@@ -279,7 +279,7 @@ fn query_json(query: &Query) -> Value {
 fn lookup_json(lookup: &Lookup) -> Value {
     json!({
         "key": &lookup.key,
-        "rounds": lookup.rounds(),
+        "rounds": lookup.hop_count(),
         "stalls": lookup.stalls.iter().map(|at| to_seconds(*at)).collect::<Vec<_>>(),
         "hops": lookup.peers.values().map(lookup_peer_json).collect::<Vec<_>>(),
     })

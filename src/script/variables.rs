@@ -74,7 +74,7 @@ pub fn prediction_feedback(given: Option<usize>, query: &Query) -> String {
 }
 
 fn hop_count(query: &Query) -> usize {
-    query.lookup().map_or(0, |lookup| lookup.rounds().into())
+    query.lookup().map_or(0, |lookup| lookup.hop_count().into())
 }
 
 fn format_feedback(given: Option<usize>, variable: ScriptVariable, correct: usize, reason: Option<String>) -> String {

@@ -38,7 +38,7 @@ impl QueryProgress {
     fn new(query: &Query, now: Timestamp) -> Self {
         let Some(lookup) = query.lookup() else { return Self::default() };
         Self {
-            round: lookup.rounds(),
+            round: lookup.hop_count(),
             is_stalled: lookup.is_stalled(),
             has_converged: lookup.end_condition(now).is_some(),
             has_stored: !query.stored_at.is_empty(),

@@ -95,7 +95,7 @@ async fn first_lookup_of_tour_takes_several_rounds() {
         network.run_ok(&format!("put {} hello", record.key)).await;
 
         let lookup = network.state.queries.iter().find_map(Query::lookup).expect("the command should start a lookup");
-        assert!(lookup.rounds() >= 2, "only {} rounds with seed {seed}", lookup.rounds());
+        assert!(lookup.hop_count() >= 2, "only {} hops with seed {seed}", lookup.hop_count());
     }
 }
 

@@ -124,7 +124,7 @@ fn format_attempts(total: u32, results: &[(u32, &str)]) -> String {
 /// Formats the number of hops. If k > 1 and a finished lookup took fewer than the textbook's log2(n) hops for n nodes,
 /// the text also explains why.
 fn format_hops(scene: &Scene, lookup: &Lookup) -> String {
-    let hops = lookup.rounds();
+    let hops = lookup.hop_count();
     let nodes = scene.state.session.nodes.max(scene.demo.nodes.len());
     let log2 = u32::try_from(nodes).map_or(0.0, f64::from).log2();
     if lookup.ended.is_some() && (1.0..log2).contains(&hops.into()) && scene.state.session.k > 1 {
@@ -274,7 +274,7 @@ fn write_earlier_lookups(page: &mut PageWriter, scene: &Scene, query: &Query) {
     for lookup in earlier {
         let queried = lookup.peers.values().filter(|peer| peer.requested_at.is_some()).count();
         let known = lookup.peers.len() + lookup.dropped;
-        let hops = pluralize(lookup.rounds().into(), "hop");
+        let hops = pluralize(lookup.hop_count().into(), "hop");
         let duration =
             lookup.ended.map(|end| format!(" in {}", text::format_short_duration(end.since(lookup.started))));
         let shared = pluralize(lookup.closest_responders().next().map_or(0, |peer| peer.cpl).into(), "bit");

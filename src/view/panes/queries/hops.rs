@@ -88,7 +88,7 @@ fn rows(scene: &Scene, lookup: &Lookup) -> Vec<HopRow> {
     ];
     // A hop's row appears with the first response in that hop. A hop without responses appears when the lookup ends.
     let responded_hops = responders().map(|peer| peer.depth.saturating_add(1)).max().unwrap_or(0);
-    let hop_count = if lookup.ended.is_some() { lookup.rounds() } else { responded_hops };
+    let hop_count = if lookup.ended.is_some() { lookup.hop_count() } else { responded_hops };
     for hop in 1..=hop_count {
         rows.extend(responders().find(|peer| peer.depth < hop).map(|peer| node_row(format!("hop {hop}"), peer.id)));
     }

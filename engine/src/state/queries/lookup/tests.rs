@@ -107,7 +107,7 @@ fn closer_peer_is_queried_first_and_keeps_referrer() {
     assert_eq!(fixture.entry(peers[3]).referrer, None, "a peer from the routing table should get no referrer");
     assert_eq!(fixture.entry(peers[3]).depth, 0);
     assert!(fixture.lookup.peer(&local_id).is_none(), "this node does not query itself");
-    assert_eq!(fixture.lookup.rounds(), 2);
+    assert_eq!(fixture.lookup.hop_count(), 2);
     assert_eq!(fixture.lookup.initial_peers().collect::<Vec<_>>(), peers[2..]);
 }
 

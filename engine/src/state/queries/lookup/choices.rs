@@ -24,7 +24,7 @@ const MAX_OPEN_CHOICES: usize = 20;
 
 /// The history of a lookup's requests, as far as it is needed to judge them.
 #[derive(Clone, PartialEq, Debug)]
-pub(super) struct Rounds {
+pub(super) struct ChoiceChecker {
     rules: RuleSet,
     k: usize,
     alpha: usize,
@@ -93,7 +93,7 @@ pub(super) struct Request {
     pub(super) has_converged: bool,
 }
 
-impl Rounds {
+impl ChoiceChecker {
     pub(super) fn new(rules: RuleSet, k: usize, alpha: usize, local_distance: Distance) -> Self {
         Self {
             rules,
