@@ -39,7 +39,7 @@ use crate::common::{
     swarm::wait_for_connection,
     temp_dir,
     tools::node_js_command,
-    wait::{Deadline, within_deadline},
+    wait::{Deadline, wait_until_async, within_deadline},
 };
 
 fn room_key() -> RecordKey {
@@ -253,6 +253,9 @@ async fn unresponsive_peer_is_blamed_only_if_the_whole_lookup_was_observed() {
             kad.get_closest_peers(vec![1])
         })
         .await;
+    // The lookup and the dial time out independently, in either order.
+    let has_timed_out = || fs::read_to_string(&file).is_ok_and(|text| text.contains(r#""event":"dial_failed""#));
+    wait_until_async(has_timed_out, || "the dial did not fail".to_owned()).await;
     recorded_program.shut_down().await;
 
     let verdict = recorded_verdict(&file);
