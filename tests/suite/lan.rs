@@ -86,7 +86,9 @@ fn dial_without_reply_on_a_quiet_network_suggests_isolation() {
     let Some(lan) = create_lan(1) else { return };
     let mut explorer = start_tui(&lan, 1, &[]);
     explorer.wait_for("10.99.0.1:");
-    explorer.run("dial /ip4/10.99.0.9/tcp/4001", "could not connect");
+    explorer.run("dial /ip4/10.99.0.9/tcp/4001", "dialing /ip4/10.99.0.9/tcp/4001");
+    explorer.wait_for_wrapped("could not connect: no route to host (dialed /ip4/10.99.0.9/tcp/4001)");
+    explorer.assert_hides("dialing");
     explorer.wait_for_wrapped("may isolate its clients");
     explorer.wait_for_wrapped("hotspot");
 }

@@ -6,7 +6,7 @@ pub use crate::event::Tone;
 
 use super::push_bounded;
 use crate::{
-    command::{Effect, effect_of},
+    command::{Effect, command_for_line, effect_of},
     dht::{Failure, Key, Kind, Multiaddr, PeerId, QueryId, Timestamp, name::display_key, truncate_chars},
     event::{CommandId, CommandReply, RejectedCall, ReplyDetail, Verdict, Warning},
     format::{Message, pluralize},
@@ -264,6 +264,8 @@ pub struct Notices {
     next_number: u64,
     /// The IDs of presenter commands that have not returned a result yet.
     presenter_commands: VecDeque<CommandId>,
+    /// The `dial` commands that have not returned a result yet, with the numbers of their echoes.
+    running_dials: VecDeque<(CommandId, u64)>,
     /// The latest command that changes the demo network if it succeeds.
     network_command: Option<CommandId>,
     /// The latest results of such commands, oldest first. They concern every node.
@@ -283,6 +285,9 @@ impl Notices {
         if effect_of(line) == Some(Effect::ChangesNetwork) {
             self.network_command = Some(command_id);
         }
+        if command_for_line(line).is_some_and(|command| command.name == "dial") {
+            push_bounded(&mut self.running_dials, (command_id, self.next_number), MAX_NOTICES);
+        }
         self.add(NoticeKind::CommandEntered(truncate_chars(line, MAX_COMMAND_CHARS)), at)
     }
 
@@ -294,6 +299,7 @@ impl Notices {
         at: Timestamp,
     ) -> bool {
         answer.text = answer.text.truncated(MAX_MESSAGE_CHARS);
+        self.running_dials.retain(|(id, _)| *id != command_id);
         push_bounded(&mut self.answered_commands, (command_id, answer.clone()), MAX_NOTICES);
         if let Some(index) = self.presenter_commands.iter().position(|id| *id == command_id) {
             self.presenter_commands.remove(index);
@@ -325,9 +331,25 @@ impl Notices {
         self.entries.iter().any(|notice| matches!(&notice.kind, NoticeKind::Warning(other) if other == warning))
     }
 
+    /// Returns the latest warning about a bootstrap peer that has never been reached.
+    pub fn last_bootstrap_failure(&self) -> Option<&Warning> {
+        self.newest_first().find_map(|notice| match &notice.kind {
+            NoticeKind::Warning(warning @ Warning::PeerNotReached { .. }) => Some(warning),
+            _ => None,
+        })
+    }
+
+    /// Returns the target of the `dial` command that `notice` echoes, unless that command has ended.
+    pub fn running_dial<'a>(&self, notice: &'a Notice) -> Option<&'a str> {
+        let NoticeKind::CommandEntered(line) = &notice.kind else { return None };
+        let is_running = self.running_dials.iter().any(|(_, number)| *number == notice.number);
+        if is_running { line.split_whitespace().nth(1) } else { None }
+    }
+
     /// Forgets the IDs of commands, which a restarted node uses again.
     pub(super) fn forget_commands(&mut self) {
         self.answered_commands.clear();
+        self.running_dials.clear();
     }
 
     /// Returns the result of a recent command that has ended without a query.

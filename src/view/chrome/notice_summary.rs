@@ -27,7 +27,10 @@ pub(crate) fn summarize_notices<'a>(
     let lan_address = state.lan_address;
     let mut notices = notices.peekable();
     iter::from_fn(move || {
-        let Notice { kind: notice, at, .. } = notices.next()?;
+        let newest @ Notice { kind: notice, at, .. } = notices.next()?;
+        if let Some(target) = state.notices.running_dial(newest) {
+            return Some(Summary { message: format!("dialing {target}").into(), mark: NoticeMark::Running, at: *at });
+        }
         let summary = |message| Summary { message, mark: NoticeMark::new(state, notice), at: *at };
         if let NoticeKind::QueryFinished { query, .. } = notice {
             notices.next_if(

@@ -19,6 +19,8 @@ pub(crate) enum NoticeMark {
     OnlyHere,
     /// A failure for scripts, although the record is sent as soon as there is a peer.
     Queued,
+    /// A command that has neither a result nor a row in Queries yet.
+    Running,
 }
 
 impl NoticeMark {
@@ -49,6 +51,7 @@ pub(crate) fn notice_lines(
         NoticeMark::Tone(tone @ Tone::Success) => (Span::styled(tone.symbol(), theme.good), Style::new()),
         NoticeMark::Tone(tone @ Tone::Problem) => (Span::styled(tone.symbol(), theme.bad), Style::new()),
         NoticeMark::OnlyHere | NoticeMark::Queued => (Span::styled("!", theme.active), Style::new()),
+        NoticeMark::Running => (Span::styled("◐", theme.active), Style::new()),
     };
     marked_lines(&glyph, message, style, width, max_lines)
 }

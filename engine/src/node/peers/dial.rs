@@ -14,7 +14,7 @@ use super::{
 };
 use crate::{
     command::DialTarget,
-    dht::{ChangeCause, Failure, Multiaddr, NodeEvent, PeerId, Via, peer_id_from_address},
+    dht::{ChangeCause, Failure, Multiaddr, NodeEvent, PeerId, Via, peer_id_from_address, strip_peer_id},
     event::{CommandId, CommandReply, describe_dial_failure},
     format::Message,
     node::{
@@ -142,6 +142,13 @@ impl Peers {
                 && (attempts.len() == 1 || failure == Failure::Unreachable)
             {
                 answer.text = format!("could not connect: {}", describe_dial_failure(address, &failure)).into();
+            }
+            // These failures come late, when other commands may have run.
+            if let (DialWaiter::Command(_), DialError::Transport(attempts)) = (&waiter, error)
+                && let [(address, _)] = &attempts[..]
+                && matches!(failure, Failure::TimedOut | Failure::Unreachable | Failure::NameServers)
+            {
+                answer.text += format!(" (dialed {})", strip_peer_id(address.clone()));
             }
             waiter.finish(ctx, answer);
         }

@@ -11,9 +11,10 @@ fn dial_to_silent_listener_times_out() {
     let listener = TcpListener::bind("127.0.0.1:0").expect("failed to bind a port");
     let port = listener.local_addr().expect("the listener should have an address").port();
 
-    let output = run_kadscope(&LOOPBACK_ARGS, &[&format!("dial /ip4/127.0.0.1/tcp/{port}")]);
+    let address = format!("/ip4/127.0.0.1/tcp/{port}");
+    let output = run_kadscope(&LOOPBACK_ARGS, &[&format!("dial {address}")]);
 
-    assert_eq!(result_lines(&output), ["not ok: could not connect: timed out"]);
+    assert_eq!(result_lines(&output), [format!("not ok: could not connect: timed out (dialed {address})")]);
 }
 
 /// Peers replicate every second here, so some do so in the last second of a copy's lifetime. libp2p-kad would send such
