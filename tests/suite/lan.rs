@@ -42,7 +42,10 @@ use net::{HELPER_ENV_VAR, Lan};
 use crate::common::{
     child::Process,
     process::KADSCOPE_BIN,
+    process::{RunToEnd as _, kadscope, stdout_text},
+    temp_dir,
     terminal::{Terminal, pty_size},
+    wait::wait_until,
 };
 
 /// Starts kadscope on a host, in a pseudo-terminal.
@@ -91,6 +94,24 @@ fn dial_without_reply_on_a_quiet_network_suggests_isolation() {
     explorer.assert_hides("dialing");
     explorer.wait_for_wrapped("may isolate its clients");
     explorer.wait_for_wrapped("hotspot");
+}
+
+#[test]
+fn only_bootstrap_peer_is_named_if_it_is_down() {
+    let Some(lan) = create_lan(1) else { return };
+    for options in [&["--peer", "10.99.0.1:9"][..], &["--peer", "10.99.0.1:9", "--no-mdns"]] {
+        let mut explorer = start_tui(&lan, 1, options);
+        explorer.wait_for("│ Cannot connect to bootstrap peer");
+        explorer.type_line("GET foo");
+        explorer.wait_for_wrapped("query: cannot connect to bootstrap peer /ip4/10.99.0.1/tcp/9: connection refused");
+    }
+
+    let dir = temp_dir();
+    let socket = dir.path().join("socket").display().to_string();
+    let _service = lan.start(1, &["serve", "--socket", &socket, "--peer", "10.99.0.1:9"]);
+    let get = || stdout_text(&kadscope().args(["attach", &socket, "-c", "get foo"]).run_to_end().expect("attach runs"));
+    wait_until(|| get().contains("cannot connect to bootstrap peer"), get);
+    Terminal::start(&["attach", &socket]).wait_for("│ Cannot connect to bootstrap peer");
 }
 
 #[test]

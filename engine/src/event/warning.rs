@@ -26,7 +26,7 @@ pub enum Warning {
     )]
     NoAddress,
     /// A bootstrap peer cannot be reached.
-    #[error("cannot connect to bootstrap peer {address}: {}", describe_dial_failure(.address, .failure))]
+    #[error("{PEER_NOT_REACHED}{address}: {}", describe_dial_failure(.address, .failure))]
     PeerNotReached { address: Multiaddr, failure: Failure },
     /// A different peer responds at a bootstrap address than before.
     #[error("{}", describe_new_peer_id(.address, .old, .new))]
@@ -275,6 +275,9 @@ pub const CONNECTION_LIMIT_HINT: &str = ". The peer may limit connections per IP
 const LOCAL_NETWORK_HINT: &str = ". On macOS 15 and later, check that your terminal is allowed under \
      System Settings > Privacy & Security > Local Network";
 
+/// Recordings depend on this text, through [`Warning::unreached_address`].
+const PEER_NOT_REACHED: &str = "cannot connect to bootstrap peer ";
+
 /// A node's log also lists its loopback address, which people copy to other machines.
 const LOOPBACK_HINT: &str = "means this machine; for a peer on another machine, use its network address";
 
@@ -341,6 +344,13 @@ fn describe_viewer_pause(process_id: Option<i32>, is_gone: bool) -> String {
 }
 
 impl Warning {
+    /// Returns the address of a [`Self::PeerNotReached`]. It comes from the text, which is all that a viewer has.
+    pub fn unreached_address(&self) -> Option<String> {
+        let text = self.to_string();
+        let (address, _) = text.strip_prefix(PEER_NOT_REACHED)?.split_once(": ")?;
+        Some(address.to_owned())
+    }
+
     /// Returns the code that identifies this warning in recordings. Codes are stable across versions.
     pub fn code(&self) -> &'static str {
         match self {

@@ -35,6 +35,9 @@ fn lasting_events(state: &State, now: Timestamp) -> Vec<Event> {
     if !state.mdns.interfaces.is_empty() || state.mdns.loopback.is_some() {
         events.push(Event::Mdns(state.mdns.to_report(now)));
     }
+    if state.peers.is_empty() {
+        events.extend(state.only_bootstrap_failure().cloned().map(|warning| Event::Notice { warning }));
+    }
     push_remote_table_events(state, &mut events);
     if let Some(started_at) = state.crawls.latest_start().or(state.crawls.omitted_at) {
         events.push(Event::EarlierCrawl { ago: now.since(started_at) });

@@ -331,14 +331,6 @@ impl Notices {
         self.entries.iter().any(|notice| matches!(&notice.kind, NoticeKind::Warning(other) if other == warning))
     }
 
-    /// Returns the latest warning about a bootstrap peer that has never been reached.
-    pub fn last_bootstrap_failure(&self) -> Option<&Warning> {
-        self.newest_first().find_map(|notice| match &notice.kind {
-            NoticeKind::Warning(warning @ Warning::PeerNotReached { .. }) => Some(warning),
-            _ => None,
-        })
-    }
-
     /// Returns the target of the `dial` command that `notice` echoes, unless that command has ended.
     pub fn running_dial<'a>(&self, notice: &'a Notice) -> Option<&'a str> {
         let NoticeKind::CommandEntered(line) = &notice.kind else { return None };

@@ -9,6 +9,7 @@ use crate::view::{
 use kadscope_engine::{
     dht::{LISTEN_TIMEOUT, Mode, Multiaddr, Timestamp},
     event::Warning,
+    format::uppercase_first,
 };
 
 /// Explains any detected problem that prevents connections with peers: a firewall, blocked mDNS, or a node that listens
@@ -56,6 +57,8 @@ pub(super) fn why_empty(scene: &Scene) -> Prose {
         Prose::trusted(&format!("No peers found yet, and {}.", Warning::InWsl))
     } else if state.notices.has_warning(&Warning::MaybeIsolated) {
         Prose::trusted(&format!("No peers found: {}.", Warning::MaybeIsolated))
+    } else if let Some(warning) = state.only_bootstrap_failure() {
+        Prose::plain(&format!("{}.", uppercase_first(&warning.to_string())))
     } else if session.mdns {
         Prose::new("mDNS is searching. To add a peer, type `dial ADDRESS`.")
     } else {

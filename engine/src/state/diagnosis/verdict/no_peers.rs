@@ -80,6 +80,8 @@ pub(super) fn explain_empty_table(state: &State) -> String {
         format!("No peers to query. {hint}. Start a second kadscope here")
     } else if let Some(hint) = state.explain_blocked_mdns() {
         format!("No peers to query. {hint}")
+    } else if let Some(warning) = state.only_bootstrap_failure() {
+        format!("No peers to query: {warning}")
     } else if state.session.mdns {
         "No peers to query. Start another node on the local network, or connect to one with `dial`".to_owned()
     } else {
@@ -97,18 +99,26 @@ pub(super) fn advise_on_joining(query: &Query, state: &State) -> Option<String> 
 ///
 /// Every named network has several. A single address is usually the user's own node, for which other advice is better.
 fn are_bootstrap_peers_down(state: &State) -> bool {
-    if state.peers.connected_count() > 0 || state.peers.server_count() > 0 {
-        return false;
-    }
+    let is_alone = state.peers.connected_count() == 0 && state.peers.server_count() == 0;
+    is_alone && bootstrap_failures(state).next().is_some() && state.only_bootstrap_failure().is_none()
+}
 
-    let mut failed_addresses = state.notices.newest_first().filter_map(|notice| match &notice.kind {
-        NoticeKind::Warning(Warning::PeerNotReached { address, .. }) => Some(address),
+/// Returns the warnings about bootstrap addresses that could not be reached, newest first.
+fn bootstrap_failures(state: &State) -> impl Iterator<Item = (String, &Warning)> {
+    state.notices.newest_first().filter_map(|notice| match &notice.kind {
+        NoticeKind::Warning(warning) => Some((warning.unreached_address()?, warning)),
         _ => None,
-    });
-    failed_addresses.next().is_some_and(|first| failed_addresses.any(|other| other != first))
+    })
 }
 
 impl State {
+    /// Returns the latest warning about a bootstrap address, if no other one has failed.
+    pub fn only_bootstrap_failure(&self) -> Option<&Warning> {
+        let mut failures = bootstrap_failures(self);
+        let (address, warning) = failures.next()?;
+        failures.all(|(other, _)| other == address).then_some(warning)
+    }
+
     /// Returns the shell command for a peer that mDNS would find, and that could join this node.
     pub fn second_node_command(&self) -> Option<String> {
         let is_loopback = |address| AddressScope::from_address(address) == Some(AddressScope::Machine);
