@@ -267,6 +267,7 @@ impl Peers {
             peer.add_addresses(addresses);
             if via == Via::Mdns {
                 peer.is_mdns_expired = false;
+                peer.new_address_at = Some(now);
                 peer.last_seen = Some(now);
             }
             if peer.status == PeerStatus::Unreachable && via != Via::Kad {

@@ -14,6 +14,8 @@ use crate::{
 /// A peer that has been silent for this long has missed two mDNS queries, and has probably stopped. Its announcement
 /// stays valid for several more minutes.
 const MAX_ANNOUNCEMENT_AGE: Duration = Duration::from_secs(2 * MDNS_QUERY_INTERVALS.end.as_secs() + 10);
+/// A dial that fails this soon after a peer has announced a new address may have gone to the old one.
+const MAX_DIAL_DURATION: Duration = Duration::from_secs(20);
 
 /// The peers that seem to be behind a firewall. The `Display` implementation explains the problem and its remedy.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -60,8 +62,10 @@ fn is_blocked(peer: &Peer, announcement: &ReceivedAnnouncement) -> bool {
     let times_out = peer.status == PeerStatus::Unreachable && peer.last_failure == Some(Failure::TimedOut);
     // Connections to a laptop that has just gone to sleep time out, too. A peer that was connected before therefore
     // counts only if it has announced itself since it was lost.
-    let is_running = peer.connected_at.is_none() || peer.lost_at.is_some_and(|lost| announcement.received_at > lost);
-    times_out && is_running && !peer.is_mdns_expired
+    let is_running = peer.lost_at.is_some_and(|lost| announcement.received_at > lost);
+    let has_tried_latest_address = peer.failed_at > peer.new_address_at.map(|at| at.after(MAX_DIAL_DURATION));
+    let is_evidence = peer.connected_at.is_none() || (is_running && has_tried_latest_address);
+    times_out && is_evidence && !peer.is_mdns_expired
 }
 
 /// Returns the port of an address that other machines can dial, preferring TCP. mDNS finds only IPv4 addresses.
@@ -111,14 +115,12 @@ impl fmt::Display for FirewallDiagnosis {
 mod tests {
     use super::*;
     use crate::{
-        dht::{NodeEvent, SessionInfo, Timestamp, Via},
+        dht::{Direction, NodeEvent, PROTOCOL, SessionInfo, Timestamp, Via},
         event::{Announcement, Event, MdnsReport},
     };
 
-    #[test]
-    fn diagnosis_ends_when_the_peer_stops_announcing_itself() {
-        let mut state = State::new(SessionInfo::new(PeerId::random()));
-        let peer = PeerId::random();
+    /// Applies the events of an mDNS announcement with a new address.
+    fn announce(state: &mut State, peer: PeerId, at: Timestamp) {
         let announcement = Announcement {
             peer,
             from: [10, 0, 0, 9].into(),
@@ -126,9 +128,41 @@ mod tests {
             expires_in: Duration::from_secs(360),
             unusable: None,
         };
+        state.apply(&NodeEvent::PeerDiscovered { peer, via: Via::Mdns, addresses: Vec::new() }.into(), at);
+        state.apply(&Event::Mdns(MdnsReport { announcements: vec![announcement], ..MdnsReport::default() }), at);
+    }
+
+    #[test]
+    fn dial_that_may_have_started_before_a_move_is_no_evidence() {
+        let mut state = State::new(SessionInfo::new(PeerId::random()));
+        let peer = PeerId::random();
+        let at = |seconds| Timestamp::from(Duration::from_secs(seconds));
+        let timeout = Event::from(NodeEvent::DialFailed { peer, failure: Failure::TimedOut });
+        announce(&mut state, peer, at(0));
+        let connected = NodeEvent::Connected { peer, direction: Direction::Out, address: Multiaddr::empty() };
+        state.apply(&connected.into(), at(1));
+        let protocols = vec![PROTOCOL.to_owned()];
+        state.apply(
+            &NodeEvent::Identified { peer, agent: String::new(), protocols, addresses: Vec::new() }.into(),
+            at(1),
+        );
+        state.apply(&NodeEvent::Disconnected { peer, failure: Failure::TimedOut }.into(), at(60));
+        state.apply(&timeout, at(75));
+
+        announce(&mut state, peer, at(80));
+        state.apply(&timeout, at(100));
+        assert_eq!(state.firewall_diagnosis(), None);
+
+        state.apply(&timeout, at(101));
+        assert!(state.firewall_diagnosis().is_some());
+    }
+
+    #[test]
+    fn diagnosis_ends_when_the_peer_stops_announcing_itself() {
+        let mut state = State::new(SessionInfo::new(PeerId::random()));
+        let peer = PeerId::random();
         let start = Timestamp::default();
-        state.apply(&NodeEvent::PeerDiscovered { peer, via: Via::Mdns, addresses: Vec::new() }.into(), start);
-        state.apply(&Event::Mdns(MdnsReport { announcements: vec![announcement], ..MdnsReport::default() }), start);
+        announce(&mut state, peer, start);
         state.apply(&NodeEvent::DialFailed { peer, failure: Failure::TimedOut }.into(), start);
         assert_eq!(state.firewall_diagnosis().map(|diagnosis| diagnosis.peer), Some(peer));
 

@@ -92,6 +92,8 @@ pub struct Peer {
     pub sources: BTreeSet<Via>,
     /// Whether the peer's mDNS announcement has expired.
     pub is_mdns_expired: bool,
+    /// When mDNS last reported a new address.
+    pub new_address_at: Option<Timestamp>,
     /// The addresses to dial, most promising first.
     pub addresses: Vec<Multiaddr>,
     /// The agent version from the identify message, without the name.
@@ -151,6 +153,7 @@ impl Peer {
             standing: Standing::New,
             sources: BTreeSet::new(),
             is_mdns_expired: false,
+            new_address_at: None,
             addresses: Vec::new(),
             agent: None,
             name: None,

@@ -149,6 +149,7 @@ fn compare_peers(recorded: &Peer, live: &Peer) -> Comparison {
         inbound_address: _,
         last_failure: _,
         discovered_at: _,
+        new_address_at: _,
         connected_at: _,
         identified_at: _,
         last_seen: _,
