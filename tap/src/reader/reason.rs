@@ -22,6 +22,9 @@ use crate::{Failure, Way, plain_error_message};
 /// may be worth a retry.
 const EXPLAINED_PROGRESS: u8 = 7;
 
+/// The text of quinn's idle timeout, whose type libp2p hides.
+const QUIC_TIMEOUT: &str = "timed out";
+
 /// The error that an identity-checking transport returns when the wrong peer responds at an address.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct OtherPeer {
@@ -145,6 +148,8 @@ pub fn from_close_cause(cause: Option<&ConnectionError>, idle_timeout: Option<Du
         Some(ConnectionError::KeepAliveTimeout) => idle_timeout.map_or(Failure::ClosedHere, Failure::Idle),
         Some(ConnectionError::IO(error)) => match from_error_chain(error) {
             failure @ (Failure::TimedOut | Failure::Unreachable) => failure,
+            // Without the `transports` feature, only this text identifies a timeout of QUIC.
+            Failure::Other(message) if message == QUIC_TIMEOUT => Failure::TimedOut,
             _ => Failure::ClosedThere,
         },
     }
@@ -193,6 +198,7 @@ fn from_transport_error(address: &Multiaddr, error: &TransportError<io::Error>) 
         // The peer supports none of this node's handshake protocols.
         Failure::NoProtocol => Failure::NoNoise,
         Failure::Other(_) if io_error_kinds(error).any(|kind| kind == io::ErrorKind::InvalidData) => Failure::NotLibp2p,
+        failure @ Failure::Other(_) if !is_link_local(address) => classify_dns_text(error).unwrap_or(failure),
         failure if is_link_local(address) && dial_progress(&failure) <= dial_progress(&Failure::TimedOut) => {
             Failure::LinkLocal
         }
@@ -281,6 +287,19 @@ fn classify_text(message: &str) -> Option<Failure> {
     }
 }
 
+/// Classifies the errors of `SwarmBuilder::with_dns`, whose type is hidden too. Their text lists one cause per line, and
+/// each of them must be recognized.
+fn classify_dns_text(error: &io::Error) -> Option<Failure> {
+    let message = error.to_string();
+    let causes = message.trim_start_matches("Multiple dial errors occurred:\n").lines();
+    let failures = causes.map(|cause| match cause.split_once("Unsupported resolved address: ") {
+        Some((_, address)) => Some(unsupported_address(&address.parse().ok()?)),
+        None => cause.contains("no records found").then_some(Failure::NoSuchName),
+    });
+    let failures: Vec<Failure> = failures.collect::<Option<_>>()?;
+    (!failures.is_empty()).then(|| most_informative(failures.into_iter().map(FailedAttempt::from)))
+}
+
 fn classify_io(error: &io::Error) -> Option<Failure> {
     if let Some(limit) = exceeded_file_limit(error) {
         return Some(Failure::OpenFiles(limit));
@@ -365,8 +384,7 @@ fn classify_quic(error: &quic::Error) -> Option<Failure> {
     match error {
         quic::Error::HandshakeTimedOut => Some(Failure::TimedOut),
         quic::Error::Reach(_) => Some(Failure::Unreachable),
-        // libp2p hides quinn's error, but passes on its text.
-        quic::Error::Connection(error) if error.to_string() == "timed out" => Some(Failure::TimedOut),
+        quic::Error::Connection(error) if error.to_string() == QUIC_TIMEOUT => Some(Failure::TimedOut),
         quic::Error::Connection(_) => Some(Failure::ClosedThere),
         quic::Error::Io(error) => Some(from_error_chain(error)),
         _ => None,
@@ -501,6 +519,7 @@ mod tests {
         assert_eq!(close_failure(None), Failure::ClosedHere);
         assert_eq!(close_failure(Some(&ConnectionError::KeepAliveTimeout)), Failure::Idle(idle_timeout));
         assert_eq!(close_failure(Some(&broken_pipe)), Failure::ClosedThere);
+        assert_eq!(close_failure(Some(&ConnectionError::IO(io::Error::other("timed out")))), Failure::TimedOut);
     }
 
     /// Returns every I/O and libp2p error that can be constructed outside of libp2p.

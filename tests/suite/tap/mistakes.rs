@@ -16,14 +16,14 @@ use kadscope_engine::{
     recording::Player,
     replay::{PlaybackState, ReplayModel},
 };
-use kadscope_tap::{Tap, short_id};
+use kadscope_tap::{Tap, Way, reason, short_id};
 use libp2p::{
-    Multiaddr, PeerId, StreamProtocol, Swarm,
+    Multiaddr, PeerId, StreamProtocol, Swarm, SwarmBuilder, dns,
     kad::{
         self, Quorum, Record, RecordKey,
         store::{MemoryStore, RecordStore as _},
     },
-    swarm::SwarmEvent,
+    swarm::{SwarmEvent, dummy},
 };
 use serde_json::Value;
 
@@ -162,6 +162,29 @@ async fn peer_that_announces_only_loopback_is_diagnosed() {
 
     viewer.type_keys(OPEN_QUERY_DETAILS);
     viewer.wait_for(&format!("connection refused, at {loopback_address}"));
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn errors_of_the_dns_transport_are_classified() {
+    // The resolver has no name servers, but knows that `.invalid` does not exist.
+    let resolver = dns::ResolverConfig::from_parts(None, Vec::new(), Vec::new());
+    let mut swarm = SwarmBuilder::with_new_identity()
+        .with_tokio()
+        .with_quic()
+        .with_dns_config(resolver, dns::ResolverOpts::default())
+        .with_behaviour(|_| dummy::Behaviour)
+        .expect("failed to build the behaviour")
+        .build();
+
+    for (address, expected) in [
+        ("/dns4/typo.invalid/udp/1/quic-v1", Failure::NoSuchName),
+        ("/ip4/127.0.0.1/udp/1/webrtc-direct", Failure::NoTransport(vec![Way::WebRtc])),
+    ] {
+        swarm.dial(multiaddr(address)).expect("failed to dial");
+        let event = within_deadline("a failed dial", swarm.select_next_some()).await;
+        let SwarmEvent::OutgoingConnectionError { error, .. } = event else { panic!("unexpected {event:?}") };
+        assert_eq!(reason::from_dial_error(&error), expected, "{error}");
+    }
 }
 
 #[tokio::test(flavor = "multi_thread")]
