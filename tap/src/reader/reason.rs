@@ -20,7 +20,10 @@ use crate::{Failure, Way, plain_error_message};
 ///
 /// The peer was reached, so this outranks a refusal or a timeout. A closed connection ranks higher still, because it
 /// may be worth a retry.
-const EXPLAINED_PROGRESS: u8 = 7;
+const EXPLAINED_PROGRESS: u8 = 8;
+/// The [`dial_progress`] of an attempt that has led to this machine instead of the peer's. It says nothing about the
+/// peer, so it outranks only the addresses that cannot be dialed.
+const MISDIRECTED_PROGRESS: u8 = 2;
 
 /// The text of quinn's idle timeout, whose type libp2p hides.
 const QUIC_TIMEOUT: &str = "timed out";
@@ -43,6 +46,20 @@ impl fmt::Display for OtherPeer {
 
 impl Error for OtherPeer {}
 
+/// The error that a transport returns when this machine refuses a connection that was meant for another machine with
+/// the same address.
+#[doc(hidden)]
+#[derive(Clone, Copy, Debug)]
+pub struct RefusedHere;
+
+impl fmt::Display for RefusedHere {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        Failure::Refused.fmt(f)
+    }
+}
+
+impl Error for RefusedHere {}
+
 /// Classifies a failed dial. If several addresses were tried, the attempt that got furthest decides.
 #[must_use]
 pub fn from_dial_error(error: &DialError) -> Failure {
@@ -54,21 +71,15 @@ pub fn from_dial_error(error: &DialError) -> Failure {
         DialError::WrongPeerId { obtained, .. } => Failure::WrongIdentity(*obtained),
         DialError::Denied { .. } => Failure::Denied,
         DialError::Transport(attempts) => {
-            // Attempts that reached an unrelated local program count only if there are no others.
-            let all_local = attempts.iter().all(|(_, error)| reached_other_local_peer(error));
-            let failures = attempts
-                .iter()
-                .filter(|(_, error)| all_local || !reached_other_local_peer(error))
-                .map(|(address, error)| from_transport_error(address, error));
-            most_informative(failures)
+            most_informative(attempts.iter().map(|(address, error)| from_transport_error(address, error)))
         }
     }
 }
 
-/// Returns whether a program on this machine responded instead of the dialed peer.
-fn reached_other_local_peer(error: &TransportError<io::Error>) -> bool {
-    let TransportError::Other(error) = error else { return false };
-    error_chain(error).any(|error| error.downcast_ref::<OtherPeer>().is_some_and(|other| other.is_here))
+/// Returns whether this machine, or a program on it, responded instead of the dialed peer.
+fn is_misdirected(error: &(dyn Error + 'static)) -> bool {
+    error_chain(error)
+        .any(|error| error.is::<RefusedHere>() || error.downcast_ref::<OtherPeer>().is_some_and(|other| other.is_here))
 }
 
 /// A failed dial of one address.
@@ -81,8 +92,11 @@ struct FailedAttempt {
 impl FailedAttempt {
     /// Ranks `failure`, which is the classification of `error`.
     fn new(failure: Failure, error: &(dyn Error + 'static)) -> Self {
-        let is_explained = matches!(failure, Failure::Other(_)) && has_explanation(error);
-        let progress = if is_explained { EXPLAINED_PROGRESS } else { dial_progress(&failure) };
+        let progress = match failure {
+            _ if is_misdirected(error) => MISDIRECTED_PROGRESS,
+            Failure::Other(_) if has_explanation(error) => EXPLAINED_PROGRESS,
+            _ => dial_progress(&failure),
+        };
         Self { failure, progress }
     }
 }
@@ -127,14 +141,14 @@ fn most_informative(attempts: impl Iterator<Item = FailedAttempt>) -> Failure {
 /// Ranks how far a dial got. The rank is highest if a peer responded, and lowest if there was nothing to dial.
 fn dial_progress(failure: &Failure) -> u8 {
     match failure {
-        Failure::WrongIdentity(_) | Failure::Ourselves | Failure::Twin | Failure::Denied => 10,
-        Failure::NoProtocol | Failure::NotLibp2p | Failure::NoNoise => 9,
-        Failure::Reset | Failure::Closed | Failure::ClosedThere => 8,
-        Failure::Refused => 6,
-        Failure::TimedOut => 5,
-        Failure::Other(_) | Failure::OpenFiles(_) => 4,
-        Failure::Unreachable | Failure::NotAllowed | Failure::NoListener => 3,
-        Failure::NameServers => 2,
+        Failure::WrongIdentity(_) | Failure::Ourselves | Failure::Twin | Failure::Denied => 11,
+        Failure::NoProtocol | Failure::NotLibp2p | Failure::NoNoise => 10,
+        Failure::Reset | Failure::Closed | Failure::ClosedThere => 9,
+        Failure::Refused => 7,
+        Failure::TimedOut => 6,
+        Failure::Other(_) | Failure::OpenFiles(_) => 5,
+        Failure::Unreachable | Failure::NotAllowed | Failure::NoListener => 4,
+        Failure::NameServers => 3,
         Failure::NoSuchName | Failure::LinkLocal => 1,
         _ => 0,
     }
@@ -253,6 +267,9 @@ fn classify(error: &(dyn Error + 'static)) -> Option<Failure> {
     }
     if let Some(other) = error.downcast_ref::<OtherPeer>() {
         return Some(Failure::WrongIdentity(other.found));
+    }
+    if error.is::<RefusedHere>() {
+        return Some(Failure::Refused);
     }
     if let Some(error) = error.downcast_ref::<io::Error>() {
         return classify_io(error);
@@ -484,11 +501,18 @@ mod tests {
         let local = OtherPeer { found, is_here: true };
         let remote = OtherPeer { found, is_here: false };
         let refused = || attempt("/ip4/10.0.0.1/tcp/1", io::ErrorKind::ConnectionRefused.into());
+        let undialable = |failure: Failure| attempt("/ip4/10.0.0.1/udp/1", io::Error::other(failure));
 
         for (attempts, expected) in [
             (vec![wrong_peer(local), refused()], Failure::Refused),
             (vec![wrong_peer(remote), refused()], Failure::WrongIdentity(found)),
             (vec![wrong_peer(local)], Failure::WrongIdentity(found)),
+            (vec![attempt("/ip4/172.17.0.1/tcp/1", io::Error::other(RefusedHere))], Failure::Refused),
+            (
+                vec![undialable(Failure::NoTransport(vec![Way::WebTransport])), wrong_peer(local)],
+                Failure::WrongIdentity(found),
+            ),
+            (vec![undialable(Failure::LinkLocal), wrong_peer(local)], Failure::WrongIdentity(found)),
         ] {
             assert_eq!(from_dial_error(&DialError::Transport(attempts)), expected);
         }

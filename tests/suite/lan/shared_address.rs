@@ -1,5 +1,7 @@
 //! Tests with hosts that share an address and a port. For example, every machine with Docker has 172.17.0.1.
 
+use libp2p::PeerId;
+
 use super::{create_lan, laptop::Laptop, net::Lan};
 use crate::common::{
     child::Process,
@@ -63,6 +65,31 @@ fn peers_with_an_address_of_this_machine_are_reached() {
     client.wait_for("acknowledged by 3 of 3 peers");
     client.wait_for("held by 3 of the 3 closest");
     client.wait_for("hello (found here and at 3 peers");
+}
+
+#[test]
+fn refusal_by_this_machine_counts_only_for_a_peer_on_it() {
+    let Some(lan) = create_lan(1) else { return };
+    install_docker(&lan, 1);
+    let mut node = Laptop::start(&lan, 1, &["--no-mdns", "--listen", "/ip4/10.99.0.1/tcp/4001"]);
+    node.wait_for("listening");
+
+    // Nobody has the address 10.99.0.9.
+    let options =
+        "--no-mdns --listen /ip4/172.17.0.1/tcp/4002 --external /ip4/10.99.0.9/tcp/4002 --peer 10.99.0.1:4001";
+    let local = Laptop::start(&lan, 1, &options.split(' ').collect::<Vec<_>>());
+    node.wait_for_line(r#""change":"inserted""#);
+    drop(local);
+    node.wait_for("disconnected");
+    node.process.send_line("get greeting");
+    assert_eq!(node.wait_for("dial_failed")["failure"], "refused");
+
+    let remote = PeerId::random();
+    for host in ["172.17.0.1", "10.99.0.9"] {
+        node.process.send_line(&format!("add {remote} /ip4/{host}/tcp/4002"));
+    }
+    node.process.send_line("get other");
+    assert_eq!(node.wait_for_line(&format!(r#""event":"dial_failed","peer":"{remote}""#))["failure"], "unreachable");
 }
 
 #[test]
