@@ -5,8 +5,8 @@ use std::time::Duration;
 use super::Failure;
 
 /// How soon the connection must end. The node may save its records first, and if its close is lost, QUIC times out
-/// after ten seconds. A peer that disconnects later has only changed its mode.
-const GOODBYE_WINDOW: Duration = Duration::from_secs(15);
+/// ten seconds after its keep-alive, which it sends after five. A peer that disconnects later has only changed its mode.
+const GOODBYE_WINDOW: Duration = Duration::from_secs(20);
 
 /// Returns whether a peer has left, given how long ago it turned into a client, and why its last connection ended.
 pub fn has_said_goodbye(client_for: Duration, failure: &Failure) -> bool {

@@ -266,9 +266,9 @@ mod tests {
     }
 
     #[test]
-    fn server_that_turns_into_a_client_has_left_if_it_is_gone_within_15_seconds() {
+    fn server_that_turns_into_a_client_has_left_if_it_is_gone_within_20_seconds() {
         let cases =
-            [(11, Failure::TimedOut, true), (16, Failure::ClosedThere, false), (1, Failure::Unreachable, false)];
+            [(16, Failure::TimedOut, true), (21, Failure::ClosedThere, false), (1, Failure::Unreachable, false)];
         for (seconds, failure, has_left) in cases {
             let peer = PeerId::random();
             let mut state = state_with_servers(0, &[peer]);
