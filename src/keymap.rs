@@ -296,6 +296,14 @@ pub fn action_for_event(event: &Event, ui: &Ui, target: Option<ClickTarget>) -> 
     }
 }
 
+/// Returns whether `event` turns a slide, after a remote's button for a blank screen has typed `.` or `b`. A remote has
+/// no key that could delete them.
+pub fn discards_line(event: &Event, ui: &Ui) -> bool {
+    let is_page_key = |key: KeyEvent| matches!(key.code, KeyCode::PageUp | KeyCode::PageDown);
+    let is_stray = !ui.prompt().is_empty() && ui.prompt().line().chars().all(|character| ".b".contains(character));
+    ui.is_presenting() && is_stray && event.as_key_press_event().is_some_and(is_page_key)
+}
+
 /// Splits an unbound Alt combination into Esc and the plain key. Other events are returned unchanged.
 ///
 /// When Esc and the next key arrive together, as they do in tmux and over slow connections, the terminal reports them

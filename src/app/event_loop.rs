@@ -259,6 +259,9 @@ impl<S: Screen> App<'_, S> {
             self.needs_redraw = true;
         }
 
+        if keymap::discards_line(&event, self.ui) {
+            self.apply(AppAction::ClearPrompt);
+        }
         for event in keymap::split_escape_prefix(event, self.ui) {
             // Nothing tells a program that its terminal was wiped, as by Cmd-K, but people then press Enter. So Enter
             // rewrites every cell.

@@ -154,6 +154,19 @@ fn presenter_key_leaves_guess_and_makes_step() {
     for text in ["Now half of them stop.", "The end.", "the script has ended"] {
         press_until(&mut session, FORWARD, text);
     }
+    session.wait_for_wrapped("to start over in this network, or restart kadscope for a fresh one");
+    session.quit();
+}
+
+#[test]
+fn presenter_keys_discard_only_what_the_blank_screen_button_has_typed() {
+    let folder = temp_dir();
+    let mut session = start_lecture(&folder, LECTURE, &[]);
+    session.type_keys(&format!("be{FORWARD} n1"));
+    session.wait_for("be n1");
+    session.type_keys(&format!("{}.b.{FORWARD}", key::CTRL_U));
+    wait_for_paused_query(&session, "put greeting");
+    session.assert_hides(".b.");
     session.quit();
 }
 
