@@ -313,7 +313,7 @@ impl Ui {
             Action::SelectFirst => self.move_selection(Movement::First, state, demo),
             Action::SelectLast => self.move_selection(Movement::Last, state, demo),
             Action::Open => return self.open_selection(state, demo),
-            Action::Back => self.go_back(confirmed),
+            Action::Back => self.go_back(confirmed, state),
             Action::ToggleZoom => self.navigation.is_zoomed = !self.navigation.is_zoomed,
             Action::NextView if self.navigation.pane == Pane::Nodes && self.navigation.pages.is_empty() => {
                 self.navigation.nodes.view = self.navigation.nodes.view.next(state, demo);
@@ -437,7 +437,7 @@ impl Ui {
     }
 
     /// Closes the innermost layer, or focuses the prompt if none is open. Ending a script takes a second Esc.
-    fn go_back(&mut self, confirmed: Option<Confirmation>) {
+    fn go_back(&mut self, confirmed: Option<Confirmation>, state: &State) {
         match self.innermost_layer() {
             Some(Layer::Overlay) => self.navigation.is_explaining = false,
             Some(Layer::Candidates) => self.prompt.dismiss_completion(),
@@ -457,9 +457,9 @@ impl Ui {
             Some(Layer::FullScreenPane) => self.navigation.close_full_screen_pane(),
             Some(Layer::Zoom) => self.navigation.is_zoomed = false,
             Some(Layer::CommandLine) => self.prompt.clear(),
-            Some(Layer::Script) if confirmed == Some(Confirmation::EndScript) => self.close_script(),
-            Some(Layer::Script) if self.shown_script().is_some_and(Script::is_derailed) => self.close_script(),
-            Some(Layer::Script) if self.script().is_some_and(Script::is_tour_offer) => self.close_script(),
+            Some(Layer::Script) if confirmed == Some(Confirmation::EndScript) => self.close_script(state),
+            Some(Layer::Script) if self.shown_script().is_some_and(Script::is_derailed) => self.close_script(state),
+            Some(Layer::Script) if self.script().is_some_and(Script::is_tour_offer) => self.close_script(state),
             Some(Layer::Script) => {
                 self.status.pending_confirmation = Some(Confirmation::EndScript);
                 let script_kind = self.script.as_ref().map_or("script", Script::kind);

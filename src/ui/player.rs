@@ -183,7 +183,7 @@ impl Ui {
         }
 
         if script.has_ended() {
-            self.status.message = Some(script.end_message());
+            self.status.message = Some(script.end_message(state.session.is_demo()));
             return None;
         }
 
@@ -323,16 +323,16 @@ impl Ui {
             (ScriptCommand::Restart | ScriptCommand::Stop, None) => {
                 return self.show_error("no script was played in this session; start one with `script FILE` or `tour`");
             }
-            (ScriptCommand::Stop, Some(_)) => self.close_script(),
+            (ScriptCommand::Stop, Some(_)) => self.close_script(state),
         }
         self.check_tour_key(state, demo);
         None
     }
 
     /// Closes the script, but keeps it so that `script again` can restart it.
-    pub(super) fn close_script(&mut self) {
+    pub(super) fn close_script(&mut self, state: &State) {
         if let Some(script) = &mut self.script {
-            self.status.message = (!script.is_tour_offer()).then(|| script.end_message());
+            self.status.message = (!script.is_tour_offer()).then(|| script.end_message(state.session.is_demo()));
             script.close();
         }
     }

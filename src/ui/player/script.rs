@@ -623,12 +623,16 @@ impl Script {
     }
 
     /// Returns the message that tells the user what to do after the script has ended.
-    pub(super) fn end_message(&self) -> StatusMessage {
-        let script_kind = self.kind();
-        let restart = if self.origin == ScriptOrigin::Tour { "tour" } else { "script again" };
-        StatusMessage::error(format!(
-            "the {script_kind} has ended: type `{restart}` to start over, or `help` for all commands"
-        ))
+    pub(super) fn end_message(&self, is_demo: bool) -> StatusMessage {
+        let advice = match self.origin {
+            ScriptOrigin::Tour => "`tour` to start over, or `help` for all commands",
+            ScriptOrigin::Lesson => "`script again` to start over, or `help` for all commands",
+            ScriptOrigin::File if is_demo => {
+                "`script again` to start over in this network, or restart kadscope for a fresh one"
+            }
+            ScriptOrigin::File => "`script again` to start over in this network, or `help` for all commands",
+        };
+        StatusMessage::error(format!("the {} has ended: type {advice}", self.kind()))
     }
 
     /// Returns whether the script has started a query, which may be running or paused.

@@ -83,11 +83,11 @@ impl Ui {
     ) -> ControlFlow<Option<Effect>> {
         match (self.stepping.ambiguous_alt_p.take(), action) {
             (Some(alt_p), &Action::Edit(InputRequest::InsertChar(letter))) if letter.is_alphabetic() => {
-                ControlFlow::Break(self.on_letter_after_alt_p(letter, alt_p))
+                ControlFlow::Break(self.on_letter_after_alt_p(letter, alt_p, state))
             }
             // Restore the missing `p` before completing, so that `Alt-P`, `i` and Tab produce `ping`.
             (Some(alt_p), Action::Complete) if !self.prompt.line().is_empty() => {
-                let effect = self.undo_alt_p(alt_p);
+                let effect = self.undo_alt_p(alt_p, state);
                 self.complete(state, demo);
                 ControlFlow::Break(effect)
             }
@@ -97,7 +97,7 @@ impl Ui {
 
     /// Types a letter that follows `Alt-P`. Once the letters spell a command that starts with `p`, the key is undone
     /// and treated as `Esc` and `p`.
-    fn on_letter_after_alt_p(&mut self, letter: char, mut alt_p: AmbiguousAltP) -> Option<Effect> {
+    fn on_letter_after_alt_p(&mut self, letter: char, mut alt_p: AmbiguousAltP, state: &State) -> Option<Effect> {
         self.edit(InputRequest::InsertChar(letter));
         alt_p.word.push(letter);
         let is_quick = alt_p.word.len() > 2 || self.now.since(alt_p.pressed_at) <= ESCAPE_TIMEOUT;
@@ -110,18 +110,18 @@ impl Ui {
             self.stepping.ambiguous_alt_p = Some(alt_p);
             return None;
         }
-        self.undo_alt_p(alt_p)
+        self.undo_alt_p(alt_p, state)
     }
 
     /// Treats `Alt-P` as `Esc` and `p`.
-    fn undo_alt_p(&mut self, alt_p: AmbiguousAltP) -> Option<Effect> {
+    fn undo_alt_p(&mut self, alt_p: AmbiguousAltP, state: &State) -> Option<Effect> {
         // A deferred resume has not taken effect yet, so canceling it is enough.
         let needs_undo = self.stepping.resumes_at.take().is_none();
         if needs_undo {
             self.script = alt_p.previous_script;
         }
         self.prompt.clear();
-        self.go_back(None);
+        self.go_back(None, state);
         self.status.message = None;
         self.status.pending_confirmation = None;
         self.paste(&alt_p.word);

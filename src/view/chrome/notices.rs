@@ -32,6 +32,8 @@ use kadscope_engine::{
     state::notices::{Notice, NoticeKind, Tone},
 };
 
+const MAX_LINES_BELOW_PICTURE: u16 = 2;
+
 /// Draws the notices into `area`.
 ///
 /// The line about peers gets a row if the newest message can spare one, and otherwise the bottom border of `frame`.
@@ -167,12 +169,15 @@ pub(crate) fn problem_height(scene: &Scene, width: u16, max_lines: u16) -> u16 {
 /// While a script shows a slide or runs a query, only feedback on the user's input gets any lines. A slide's caption
 /// already states the last result, and during a query that result is stale.
 pub(crate) fn height_below_picture(scene: &Scene, width: u16) -> u16 {
-    const MAX_LINES: u16 = 2;
-
     if scene.hides.last_result {
-        return to_u16(feedback(scene, width.into(), MAX_LINES.into()).len());
+        return feedback_height(scene, width);
     }
-    newest_height(scene, width, MAX_LINES)
+    newest_height(scene, width, MAX_LINES_BELOW_PICTURE)
+}
+
+/// Returns the number of lines for feedback on the user's input below a picture.
+pub(crate) fn feedback_height(scene: &Scene, width: u16) -> u16 {
+    to_u16(feedback(scene, width.into(), MAX_LINES_BELOW_PICTURE.into()).len())
 }
 
 /// Returns the command line that was rejected, with the part that caused the error highlighted.

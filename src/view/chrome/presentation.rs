@@ -4,7 +4,7 @@
 
 use ratatui::layout::Rect;
 
-use super::{card, console};
+use super::{card, console, notices};
 use crate::{
     ui::{Focus, Ui},
     view::{
@@ -23,7 +23,8 @@ pub(crate) fn is_shown(ui: &Ui) -> bool {
 pub(crate) fn draw(canvas: &mut Canvas, window: Rect, scene: &Scene) {
     let ui = scene.ui;
     let has_prompt = !ui.prompt().is_empty() || ui.focus() == Focus::Search;
-    let (above, console) = split_top(window, window.height - 1 - u16::from(has_prompt));
+    let result_height = notices::feedback_height(scene, window.width - 2).max(1);
+    let (above, console) = split_top(window, window.height - result_height - u16::from(has_prompt));
     let (card, body) = split_top(above, card::height(scene, window));
 
     card::draw(canvas, card, scene, &[]);
@@ -36,6 +37,6 @@ pub(crate) fn draw(canvas: &mut Canvas, window: Rect, scene: &Scene) {
         canvas.render_widget(legend.to_line(scene, padded(legend_line).width.into()), legend_line);
     }
 
-    let (result, prompt) = split_top(console, 1);
+    let (result, prompt) = split_top(console, result_height);
     console::draw_contents(canvas, result, prompt, None, scene);
 }
