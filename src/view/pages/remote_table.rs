@@ -25,9 +25,9 @@ use crate::{
     },
 };
 use kadscope_engine::{
-    dht::{Bucket, Entry, PeerId, Position},
-    event::RemoteEntry,
-    state::{Buckets, PeerStatus, peers::tables::TableSnapshot},
+    dht::{Bucket, Entry, MAX_K, Mode, PeerId, Position},
+    event::{RemoteEntry, RemoteTable},
+    state::{Buckets, PeerStatus, State, peers::tables::TableSnapshot},
 };
 
 const NAME_WIDTH: usize = 18;
@@ -99,7 +99,7 @@ fn write_summary(page: &mut PageWriter, scene: &Scene, read: &TableSnapshot, add
     let membership =
         read.table.buckets.iter().find(|bucket| bucket.entries.iter().any(|entry| entry.peer == local_peer));
     let membership = membership.map(|bucket| format!("in bucket #{} of the peer's table", bucket.cpl));
-    page.field("this node", &membership.unwrap_or_else(|| "not in the peer's table".to_owned()));
+    page.field("this node", &membership.unwrap_or_else(|| explain_absence(scene.state, &read.table)));
 
     let known: Vec<_> =
         read.table.entries().filter_map(|entry| peer_status::known_status(scene, &entry.peer)).collect();
@@ -119,6 +119,19 @@ fn write_summary(page: &mut PageWriter, scene: &Scene, read: &TableSnapshot, add
         let gone = names::format_list(scene, &gone, MAX_NAMED_PEERS);
         page.field("true table", &format_true_table_diff(&missing, &gone));
     }
+}
+
+/// Says that `table` lacks this node, and where a server would belong.
+fn explain_absence(state: &State, table: &RemoteTable) -> String {
+    let absence = "not in the peer's table";
+    if state.session.mode != Mode::Server {
+        return absence.to_owned();
+    }
+    let cpl = state.position.common_prefix(&state.peers.position(&table.peer));
+    // A peer does not reveal its k, which may differ from this node's.
+    let k = if state.session.is_demo() { state.session.k } else { MAX_K };
+    let is_full = table.buckets.iter().any(|bucket| bucket.cpl == cpl && bucket.entries.len() >= k);
+    format!("{absence}: you belong in its bucket #{cpl}{}", if is_full { ", which is full" } else { "" })
 }
 
 /// Converts a remote table to [`Buckets`] for drawing. Responses do not say which entries are connected.

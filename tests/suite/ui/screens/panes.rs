@@ -217,6 +217,16 @@ fn remote_table_read_twice() -> World {
     world.with_page(Page::RoutingTable(owner))
 }
 
+#[test]
+fn table_that_lacks_this_server_says_where_it_belongs() {
+    let mut world = remote_table_read_twice();
+    assert_shows(&world.screen(120, 36), "you belong in its bucket #0, which is full");
+    world.state.session.k = 50;
+    assert_shows(&world.screen(120, 36), "you belong in its bucket #0  ");
+    world.state.session.mode = Mode::Client;
+    assert_hides(&world.screen(120, 36), "you belong");
+}
+
 /// Returns a node whose only peer is a Kubo node, which has just checked this node's routing table.
 fn rejected_by_kubo() -> World {
     let peer = id(1);
