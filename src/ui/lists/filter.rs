@@ -181,10 +181,16 @@ impl<'a> Term<'a> {
         words.into_iter().flatten().any(|word| self.matches_own_words(word))
             || source.is_some_and(|source| self.matches_text(source))
             || query.id.to_string() == self.pattern
-            || (self.state.is_tapped() && query.kad_id().is_some_and(|id| self.matches_own_words(&id)))
+            || (self.state.is_tapped() && self.matches_kad_id(query))
             || self.matches_key(&query.key)
             || query.values.iter().any(|found| self.matches_bytes(value_prefix(&found.value)))
             || query.format_result().is_some_and(|result| self.matches_result(&result))
+    }
+
+    /// Matches the ID that a program would log. No row shows it, so a part of it would seem to match by chance.
+    fn matches_kad_id(&self, query: &Query) -> bool {
+        query.call.as_ref().is_some_and(|call| call.kad == self.pattern)
+            || query.kad_id().is_some_and(|id| id.eq_ignore_ascii_case(self.pattern))
     }
 
     fn matches_record(&self, record: &RecordEntry) -> bool {

@@ -153,6 +153,31 @@ async fn republishes_do_not_push_out_the_queries_of_a_program() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn filter_matches_only_the_whole_number_of_a_query() {
+    let dir = temp_dir();
+    let file = dir.path().join("file");
+    let program = Program::recording(&[], &file).await;
+    let peer = Program::plain(&[]).await;
+    // This replaces the automatic bootstrap, so that it is `QueryId(0)`.
+    program
+        .query(move |kad| {
+            kad.add_address(&peer.peer_id, peer.address);
+            kad.bootstrap().expect("the routing table is empty")
+        })
+        .await;
+    for number in 1..=70 {
+        let key = if number == 7 { "seven" } else { "other" };
+        program.query(move |kad| kad.get_record(RecordKey::new(&key))).await;
+    }
+
+    let mut viewer = attach_wide(&file);
+    viewer.wait_for("71 done");
+    viewer.type_keys(&format!("{}/7\r", key::F4));
+    viewer.wait_for("✗ get seven  ");
+    viewer.assert_hides("✗ get other  ");
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn late_viewer_claims_only_what_is_known() {
     let dir = temp_dir();
     let socket = dir.path().join("socket");
