@@ -128,7 +128,7 @@ fn push_peer_events(peer: &Peer, events: &mut Vec<Event>) {
         PeerStatus::Connected => events.push(Event::Node(NodeEvent::Connected {
             peer: id,
             direction: peer.direction.unwrap_or(Direction::Out),
-            address: peer.addresses.first().cloned().unwrap_or_else(Multiaddr::empty),
+            address: peer.inbound_address.as_ref().or(peer.addresses.first()).cloned().unwrap_or_else(Multiaddr::empty),
         })),
         PeerStatus::Unreachable => {
             let failure = peer.last_failure.clone().unwrap_or(Failure::Other(String::new()));
@@ -233,6 +233,15 @@ mod tests {
         let ago = Duration::from_secs(600);
         let events = to_events(&state, Timestamp::from(ago));
         assert!(events.contains(&Event::EarlierCrawl { ago }), "{events:?}");
+    }
+
+    #[test]
+    fn snapshot_says_where_a_peer_has_connected_from() {
+        let mut state = State::new(SessionInfo::new(PeerId::random()));
+        let address = "/ip4/203.0.113.5/tcp/7".parse().expect("a multiaddr");
+        let connected = Event::from(NodeEvent::Connected { peer: PeerId::random(), direction: Direction::In, address });
+        state.apply(&connected, Timestamp::default());
+        assert!(to_events(&state, Timestamp::default()).contains(&connected));
     }
 
     #[test]

@@ -4,7 +4,7 @@ use kadscope_engine::{
     command::Listing,
     event::NodeIndex,
     state::{
-        Peer, Queries, Records,
+        Peer, PeerStatus, Queries, Records,
         records::{NextResend, RecordEntry},
     },
 };
@@ -130,6 +130,7 @@ fn compare_peers(recorded: &Peer, live: &Peer) -> Comparison {
         name,
         protocols,
         rtt,
+        inbound_address,
         // These follow from the ID.
         id: _,
         base58_id: _,
@@ -146,7 +147,6 @@ fn compare_peers(recorded: &Peer, live: &Peer) -> Comparison {
         has_joined: _,
         rtt_history: _,
         direction: _,
-        inbound_address: _,
         last_failure: _,
         discovered_at: _,
         new_address_at: _,
@@ -163,6 +163,9 @@ fn compare_peers(recorded: &Peer, live: &Peer) -> Comparison {
     compare("a peer's status", &(status, is_in_table), &(&live.status, &live.is_in_table))?;
     compare("a peer's sources", &(sources, is_mdns_expired), &(&live.sources, &live.is_mdns_expired))?;
     compare("a peer's identify message", &(agent, name, protocols), &(&live.agent, &live.name, &live.protocols))?;
+    if *status == PeerStatus::Connected {
+        compare("where a peer has connected from", inbound_address, &live.inbound_address)?;
+    }
     compare("whether a peer has a ping time", &rtt.is_some(), &live.rtt.is_some())
 }
 
