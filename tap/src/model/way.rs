@@ -27,7 +27,7 @@ crate::enum_with_words! {
         /// The address has no port.
         NoPort = "no_port" => "at an address without a port",
         /// The address has no host. It is empty, is just a peer ID, or has an unspecified IP address.
-        NoPlace = "no_place" => "at an address without a port",
+        NoPlace = "no_place" => "at an address without a host",
         /// TCP or QUIC, followed by a component such as `/noise` that transports do not accept.
         Extra = "extra" => "at an address with extra components after the port",
         Other = "other" => "over another protocol",
@@ -152,5 +152,6 @@ mod tests {
             assert_eq!(Way::from_address(&parsed), expected, "{address}");
         }
         assert_eq!(Way::from_address(&Multiaddr::empty()), Way::NoPlace);
+        assert_eq!(Way::NoPlace.text(), "at an address without a host");
     }
 }
