@@ -6,7 +6,7 @@ use fastrand::Rng;
 use kadscope_engine::{
     format::format_peer_count,
     glossary::GLOSSARY,
-    state::{Query, demo::LifecycleState},
+    state::{Query, demo::LifecycleState, queries::lookup::PeerStage},
 };
 
 use super::*;
@@ -193,7 +193,16 @@ fn check_counts(world: &World, query: &Query) {
     let (before_results, _) =
         line_with(&page, "hash (↓ closer)").split_once("result").expect("the results have a title");
     let result_column = before_results.chars().count();
-    let result_of = |line: &str| line.chars().skip(result_column).collect::<String>();
+    // A holder that is gone has the same words as a peer that never responded.
+    let peers = query.lookups.iter().flat_map(|lookup| lookup.peers.values());
+    let responders =
+        peers.filter(|peer| peer.stage == PeerStage::Responded).map(|peer| world.demo.shown_name(&peer.id));
+    let gone_holders: Vec<_> = responders.flat_map(|name| [format!("∅ {name} "), format!("× {name} ")]).collect();
+    let result_of = |line: &str| {
+        let result: String = line.chars().skip(result_column).collect();
+        let is_gone_holder = gone_holders.iter().any(|label| line.contains(label));
+        if is_gone_holder { result.replace("silent", "left").replace("unreachable", "left") } else { result }
+    };
     let queried =
         || rows.lines().skip(1).filter(|line| !["has it°", "@ you", "◆ key"].iter().any(|other| line.contains(other)));
     for (expected, words) in results {
@@ -202,8 +211,11 @@ fn check_counts(world: &World, query: &Query) {
     }
     assert_eq!(results.iter().map(|(count, _)| count).sum::<usize>(), count(" attempted"), "{page}");
 
-    let main_screen = world.screen(250, 70);
-    let row = line_with(&main_screen, &format!(" {} ", query.id));
+    let main_frame = world.draw(250, 70, &Theme::color());
+    let is_row = |target: &ClickTarget| matches!(target, ClickTarget::Row(_, Row::Query(id), _) if *id == query.id);
+    let (area, _) = main_frame.drawn.click_targets.iter().find(|(_, target)| is_row(target)).expect("no row");
+    let main_screen = main_frame.text();
+    let row = main_screen.lines().nth(area.y.into()).expect("the row is on the screen");
     let row_label = if query.store_requests > 0 { " failed in lookup" } else { " failed" };
     assert_eq!(count_before(row, row_label), count(" failed"), "{row}\n{counts}");
 
