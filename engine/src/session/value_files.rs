@@ -59,8 +59,7 @@ fn read(path: &Path) -> Result<Vec<u8>, String> {
 
 /// Returns the value to write for a finished `get`, or `None` if it has failed.
 pub fn found_value(query: &Query) -> Option<&[u8]> {
-    let is_ok = query.verdict.as_ref().is_some_and(|verdict| verdict.is_ok());
-    if is_ok { query.best_value().map(|(value, _)| value) } else { None }
+    if query.is_successful() { query.best_value().map(|(value, _)| value) } else { None }
 }
 
 /// Writes the value that `query` has found to a file, and returns a message for the user.

@@ -178,8 +178,7 @@ impl Queries {
             self.finished.iter().rposition(|query| predicate(query)).filter(|index| *index >= exempt)
         };
         let is_background = |query: &Query| session.program.is_some() && query.cause == Cause::Automatic;
-        let is_ok = |query: &Query| query.verdict.as_ref().is_some_and(|verdict| verdict.is_ok());
-        oldest(&|query| is_background(query) && is_ok(query), EXEMPT_QUERIES)
+        oldest(&|query| is_background(query) && query.is_successful(), EXEMPT_QUERIES)
             .or_else(|| oldest(&is_background, EXEMPT_QUERIES))
             // A command is still waiting for a query with pending checks.
             .or_else(|| oldest(&|query| !query.has_pending_checks(), 1))

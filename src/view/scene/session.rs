@@ -29,11 +29,6 @@ impl Scene<'_> {
         self.demo.exists()
     }
 
-    /// Returns whether the node is kadscope's own, and not part of a demo.
-    pub(in crate::view) fn is_regular_node(&self) -> bool {
-        !self.demo.exists() && self.state.session.program.is_none()
-    }
-
     /// Returns whether every peer has a short name such as `n7`. The guests of a demo have none.
     pub(in crate::view) fn has_demo_names(&self) -> bool {
         self.demo.exists() && self.demo.guests.iter().len() == 0

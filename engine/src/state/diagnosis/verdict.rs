@@ -258,7 +258,7 @@ fn unobserved_verdict(query: &Query, state: &State) -> Verdict {
 }
 
 fn unobserved_code(query: &Query) -> OutcomeCode {
-    let was_ok = query.verdict.as_ref().is_some_and(|verdict| verdict.is_ok());
+    let was_ok = query.is_successful();
     // A response is all that these kinds need. For the others, the counts do not reveal the result.
     let is_plain_lookup = matches!(query.kind, Kind::Closest | Kind::Bootstrap);
     let needs_response = query.kind == Kind::Providers || (is_plain_lookup && query.requests > 0);

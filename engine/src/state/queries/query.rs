@@ -318,6 +318,11 @@ impl Query {
         }
     }
 
+    /// Returns whether the query has finished, and has succeeded.
+    pub fn is_successful(&self) -> bool {
+        self.verdict.as_ref().is_some_and(|verdict| verdict.is_ok())
+    }
+
     /// Returns whether a `get` queried all the peers that it could, and yet found a value only in the local store.
     pub fn is_found_only_locally(&self) -> bool {
         let end = self.lookup().and_then(|lookup| lookup.end_reason);

@@ -59,7 +59,7 @@ fn result_and_reason(scene: &Scene, query: &Query, lookup: &Lookup) -> Vec<Span<
     if scene.hides.holders {
         return vec![progress(scene, query, lookup)];
     }
-    let has_failed = query.finished.is_some() && !is_successful(query);
+    let has_failed = query.finished.is_some() && !query.is_successful();
     let (headline, style) = if has_failed {
         (Some(outcome_sentence(scene, query)), if query.is_queued_locally() { theme.active } else { theme.bad })
     } else if query.is_found_only_locally() {
@@ -92,7 +92,7 @@ fn result_and_reason(scene: &Scene, query: &Query, lookup: &Lookup) -> Vec<Span<
 /// them.
 fn with_tense(scene: &Scene, query: &Query, mut headline: String) -> String {
     let mut stopped = named_peers(scene, query);
-    let counts_stopped = is_successful(query) && !stopped.iter().any(|peer| query.is_attacker(peer));
+    let counts_stopped = query.is_successful() && !stopped.iter().any(|peer| query.is_attacker(peer));
     stopped.retain(|peer| counts_stopped && scene.is_stopped(peer));
     if !is_outdated(scene, query, &stopped) {
         return headline;
@@ -165,10 +165,6 @@ fn outcome_sentence(scene: &Scene, query: &Query) -> String {
     }
 }
 
-fn is_successful(query: &Query) -> bool {
-    query.verdict.as_ref().is_some_and(|verdict| verdict.is_ok())
-}
-
 /// Returns what a query has achieved, as soon as that is known.
 fn result(scene: &Scene, query: &Query, lookup: &Lookup) -> Option<String> {
     let is_finished = query.finished.is_some();
@@ -193,7 +189,7 @@ fn result(scene: &Scene, query: &Query, lookup: &Lookup) -> Option<String> {
 ///
 /// Returns `None` if there is more to say, for example because the values conflict or a holder has stopped.
 pub(super) fn brief_result(scene: &Scene, query: &Query) -> Option<String> {
-    if !is_successful(query) || query.is_partly_observed() || scene.hides.holders || breaks_rule(scene, query) {
+    if !query.is_successful() || query.is_partly_observed() || scene.hides.holders || breaks_rule(scene, query) {
         return None;
     }
     let (action, holders): (String, Vec<&PeerId>) = match (query.kind, &query.values[..]) {

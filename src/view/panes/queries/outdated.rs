@@ -23,7 +23,7 @@ use kadscope_engine::{
     state::{
         Query,
         peers::turnover::{Turnover, TurnoverKind},
-        records::holders::Subject,
+        records::{holders::Subject, runs_upkeep},
     },
 };
 
@@ -53,20 +53,19 @@ fn may_replace(scene: &Scene) -> bool {
     let Scene { state, ui, .. } = *scene;
     let is_chosen = ui.selected_query().is_some() || ui.lookup_view() == LookupView::Timeline;
     let is_scripted = ui.active_script().is_some() || scene.hides.previews;
-    scene.is_regular_node() && state.buckets.entry_count() < MAX_SMALL_NETWORK && !is_chosen && !is_scripted
+    runs_upkeep(&state.session) && state.buckets.entry_count() < MAX_SMALL_NETWORK && !is_chosen && !is_scripted
 }
 
 /// Returns whether a peer has come or gone since a query stored or found a record that is still the same.
 fn is_outdated(scene: &Scene, query: &Query) -> bool {
     let Some(end) = query.finished.filter(|end| scene.now.since(*end) >= FRESH_FOR) else { return false };
     let is_about_record = matches!(query.kind, Kind::Put | Kind::Get | Kind::Providers) || query.kind.is_provide();
-    let has_succeeded = query.verdict.as_ref().is_some_and(|verdict| verdict.is_ok());
     let is_news = |entry: &Turnover| match entry.kind {
         // Until then, the peer may be a script that is only visiting.
         TurnoverKind::Joined => scene.now.since(entry.at) > GREETING_DELAY,
         kind => !kind.is_handover(),
     };
-    if !is_about_record || !has_succeeded || !scene.state.turnover.since(end).any(is_news) {
+    if !is_about_record || !query.is_successful() || !scene.state.turnover.since(end).any(is_news) {
         return false;
     }
     let holders = scene.holders(Subject::new(RecordKind::for_query(query.kind), &query.key));

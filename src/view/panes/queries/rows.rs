@@ -16,7 +16,7 @@ use crate::{
 };
 use kadscope_engine::{
     dht::{Cause, Kind, QueryId},
-    state::Query,
+    state::{Query, records::runs_upkeep},
 };
 
 /// The queries that fit in a list, and counts of the hidden queries.
@@ -135,16 +135,16 @@ pub(super) fn count(scene: &Scene) -> usize {
 /// Removes the automatic bootstraps and checks that have succeeded, unless the user is looking through the queries.
 /// Earlier failures of the same chore go too, or they would seem to be the latest news. `queries` are newest first.
 fn without_done_chores<'a>(scene: &Scene, mut queries: Vec<&'a Query>) -> Vec<&'a Query> {
-    if !scene.is_regular_node() || is_browsed(scene) || shows_table(scene) {
+    if !runs_upkeep(&scene.state.session) || is_browsed(scene) || shows_table(scene) {
         return queries;
     }
     let mut done = HashSet::new();
     queries.retain(|query| {
-        let is_chore = is_background(query) && matches!(query.kind, Kind::Bootstrap | Kind::Get);
+        let is_chore = query.is_automatic_check() || (query.kind == Kind::Bootstrap && is_background(query));
         if !is_chore || query.finished.is_none() {
             return true;
         }
-        if query.verdict.as_ref().is_some_and(|verdict| verdict.is_ok()) {
+        if query.is_successful() {
             done.insert(query.key.bytes());
         }
         !done.contains(query.key.bytes()) || scene.ui.selected_query() == Some(query.id)

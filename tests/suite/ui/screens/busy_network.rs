@@ -20,11 +20,6 @@ fn join(world: &mut World, seconds: f64, number: u16) {
     world.join(seconds, id(number), multiaddr(&format!("/ip4/10.0.0.{number}/tcp/4001")), &agent, &[PROTOCOL]);
 }
 
-fn crash(world: &mut World, seconds: f64, number: u16) {
-    world.apply(seconds, NodeEvent::Disconnected { peer: id(number), failure: Failure::ClosedThere });
-    world.apply(seconds, NodeEvent::DialFailed { peer: id(number), failure: Failure::Refused });
-}
-
 /// Returns a node that met eight named peers when it started.
 fn class() -> World {
     let mut world = lonely();
@@ -54,8 +49,8 @@ fn departure_is_shown_beside_the_result_at_every_size() {
     for word_count in [1, 20] {
         let mut world = class();
         add_result(&mut world, 70.0, &format!("BEGIN {}END", "word ".repeat(word_count)));
-        crash(&mut world, 71.0, 1);
-        crash(&mut world, 85.0, 2);
+        world.crash(71.0, id(1));
+        world.crash(85.0, id(2));
 
         for (world, is_full_width) in [(world.clone(), false), (world.with_pane(Pane::Requests), true)] {
             for (width, height) in SIZES {
@@ -78,11 +73,11 @@ fn line_about_peers_stands_among_the_results_in_time_order() {
     for (result_at, crash_at) in [(70.0, 80.0), (80.0, 70.0)] {
         let mut world = class();
         if crash_at < result_at {
-            crash(&mut world, crash_at, 1);
+            world.crash(crash_at, id(1));
         }
         add_result(&mut world, result_at, "pong");
         if crash_at > result_at {
-            crash(&mut world, crash_at, 1);
+            world.crash(crash_at, id(1));
         }
         let screen = world.screen(200, 55);
         assert_eq!(screen.rfind(LOSS) < screen.rfind("pong"), crash_at < result_at, "{screen}");
@@ -98,7 +93,7 @@ fn line_about_peers_stands_among_the_results_in_time_order() {
 fn line_about_peers_leaves_no_part_of_a_legend_on_the_border() {
     let mut world = class();
     add_result(&mut world, 70.0, "pong");
-    crash(&mut world, 71.0, 1);
+    world.crash(71.0, id(1));
     world.press(KeyCode::F(6));
 
     let screen = world.screen(147, 15);
@@ -108,8 +103,8 @@ fn line_about_peers_leaves_no_part_of_a_legend_on_the_border() {
 #[test]
 fn line_about_peers_has_the_newest_change_for_30_seconds() {
     let mut world = class().with_pane(Pane::Requests);
-    crash(&mut world, 70.0, 1);
-    crash(&mut world, 71.0, 2);
+    world.crash(70.0, id(1));
+    world.crash(71.0, id(2));
     assert_shows(&world.screen(80, 24), "✗ bob, uma are unreachable");
 
     join(&mut world, 80.0, 1);
@@ -135,12 +130,12 @@ fn stranger_that_a_lookup_met_is_lost_only_in_the_log() {
     let address = multiaddr("/ip4/10.0.0.99/tcp/4001");
     world.apply(60.0, NodeEvent::Connected { peer: id(20), direction: Direction::Out, address });
     world.apply(60.0, identified(id(20), "kubo/0.40.1", &[PROTOCOL]));
-    crash(&mut world, 85.0, 20);
+    world.crash(85.0, id(20));
     assert_hides(&world.screen(120, 30), "became unreachable");
     assert_hides(&world.screen(120, 30), LOSS);
     assert_shows(&world.clone().with_page(Page::Notices).screen(120, 30), "✗ lost");
 
-    crash(&mut world, 86.0, 3);
+    world.crash(86.0, id(3));
     assert_shows(line_with(&pane(&world, Pane::Queries), "became unreachable"), "Trent");
 }
 

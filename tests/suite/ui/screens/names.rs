@@ -16,11 +16,6 @@ fn join(world: &mut World, seconds: f64, number: u16, name: &str) {
     world.join(seconds, id(number), address, &agent(name), &[PROTOCOL]);
 }
 
-fn crash(world: &mut World, seconds: f64, number: u16) {
-    world.apply(seconds, NodeEvent::Disconnected { peer: id(number), failure: Failure::ClosedThere });
-    world.apply(seconds, NodeEvent::DialFailed { peer: id(number), failure: Failure::Refused });
-}
-
 /// Returns alice's node after peers with these names have joined. The first has sent a request, and provides a key.
 fn with_names(names: &[&str]) -> World {
     let mut world = World::real(true);
@@ -147,9 +142,9 @@ fn crawled_peer_or_guest_can_take_a_name() {
 fn peer_that_is_gone_yields_its_name() {
     let mut world = with_names(&["bob", "bob"]);
     assert_eq!(label(&world), with_id("bob"));
-    crash(&mut world, 81.0, 2);
+    world.crash(81.0, id(2));
     assert_eq!(label(&world), "bob");
-    crash(&mut world, 82.0, 1);
+    world.crash(82.0, id(1));
     assert_eq!(label(&world), "bob", "it was seen last");
     join(&mut world, 85.0, 3, "bob");
     assert_eq!(label(&world), with_id("bob"));

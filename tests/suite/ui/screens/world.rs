@@ -109,6 +109,12 @@ impl World {
         self.apply(seconds, panes::identified(peer, agent, protocols));
     }
 
+    /// Closes a peer's connection without a goodbye, and fails the dial that follows.
+    pub(super) fn crash(&mut self, seconds: f64, peer: PeerId) {
+        self.apply(seconds, NodeEvent::Disconnected { peer, failure: Failure::ClosedThere });
+        self.apply(seconds, NodeEvent::DialFailed { peer, failure: Failure::Refused });
+    }
+
     /// Starts a typed query, whose lookup begins with peers 1 to 3.
     pub(super) fn start_query(&mut self, seconds: f64, number: u64, kind: Kind, key: &str) {
         let started = query_started(QueryId(number), kind, Key::new(key), (1..=3).map(id).collect());
