@@ -12,6 +12,7 @@ pub mod filter;
 mod find;
 mod history;
 mod name_index;
+mod names;
 pub mod notices;
 pub mod peers;
 pub mod queries;
@@ -23,7 +24,8 @@ pub mod traffic;
 pub use apply::address_sort_key;
 pub use demo::DemoNetwork;
 pub use diagnosis::{firewall::FirewallDiagnosis, program::ProgramReport};
-pub use find::{NameUse, parse_command, resolve_peer_name};
+pub use find::{parse_command, resolve_peer_name};
+pub use names::NameUse;
 pub use notices::{Notice, Notices};
 pub use peers::{Peer, PeerStatus, Peers, buckets::Buckets, mdns::MdnsState};
 pub use queries::{
