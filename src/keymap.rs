@@ -296,8 +296,8 @@ pub fn action_for_event(event: &Event, ui: &Ui, target: Option<ClickTarget>) -> 
     }
 }
 
-/// Returns whether `event` turns a slide, after a remote's button for a blank screen has typed `.` or `b`. A remote has
-/// no key that could delete them.
+/// Returns whether the prompt should be cleared before `event` is handled. A remote's blank-screen button types `.` or
+/// `b`, which would block the page keys, and a remote has no key to delete them.
 pub fn discards_line(event: &Event, ui: &Ui) -> bool {
     let is_page_key = |key: KeyEvent| matches!(key.code, KeyCode::PageUp | KeyCode::PageDown);
     let is_stray = !ui.prompt().is_empty() && ui.prompt().line().chars().all(|character| ".b".contains(character));

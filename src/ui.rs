@@ -463,7 +463,7 @@ impl Ui {
             Some(Layer::Script) => {
                 self.status.pending_confirmation = Some(Confirmation::EndScript);
                 let script_kind = self.script.as_ref().map_or("script", Script::kind);
-                // No banner says that a tour is paused before it has begun.
+                // A tour that has not begun has no banner, so the message must say that it is paused.
                 self.show_error(if self.is_tour_offered() && self.shown_script().is_none() {
                     "the tour is paused: Enter resumes it, and Esc again ends it".to_owned()
                 } else {

@@ -32,11 +32,11 @@ pub struct Colors {
     accent: Option<Color>,
     active: Option<Color>,
     frame: Option<Color>,
-    /// The colors that the buckets take in turn, if the theme has room for them beside its roles.
+    /// The colors that the buckets cycle through, or `None` if they could be mistaken for those of the roles.
     pub buckets: Option<[Color; BUCKET_COLOR_COUNT]>,
 }
 
-/// Further colors would look like each other, or like a state.
+/// How many colors the buckets cycle through. More would be hard to tell from each other, or from those of states.
 pub(super) const BUCKET_COLOR_COUNT: usize = 4;
 
 const DEFAULT_ACCENT: Color = Color::Indexed(33);

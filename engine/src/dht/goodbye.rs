@@ -5,7 +5,8 @@ use std::time::Duration;
 use super::Failure;
 
 /// How soon the connection must end. The node may save its records first, and if its close is lost, QUIC times out
-/// ten seconds after its keep-alive, which it sends after five. A peer that disconnects later has only changed its mode.
+/// after 15 seconds: its keep-alive at 5 seconds restarts the idle timer of 10. A peer that disconnects later has only
+/// changed its mode.
 const GOODBYE_WINDOW: Duration = Duration::from_secs(20);
 
 /// Returns whether a peer has left, given how long ago it turned into a client, and why its last connection ended.

@@ -8,18 +8,19 @@ use crate::{
     format::{confusable::appearance, escape},
 };
 
-/// The words that the screen puts where a peer's name could stand.
+/// Words that the screen shows in the same places as names.
 const RESERVED_WORDS: [&str; 9] = ["you", "nobody", "none", "everyone", "it", "key", "peer", "provider", "probe"];
-/// A name that more peers have used counts as taken, even if they are gone. This bounds the cost of a frame.
+/// If more peers than this share a name, it is ambiguous even if they are gone. This bounds the cost of a frame.
 const MAX_NAMESAKES: usize = 256;
 
 /// How a claimed name can be shown without being taken for something else.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum NameUse {
+    /// The name can replace the ID.
     Alone,
-    /// The name is unique, but could pass for part of a sentence, or stands where IDs are wanted.
+    /// The name is unique, but is not a single word, or is shown in a view that lists IDs.
     InParentheses,
-    /// The name looks like what something else is called.
+    /// The name resembles another name, an ID, a count or a reserved word, so it needs the ID.
     BesideId,
 }
 

@@ -187,7 +187,7 @@ impl<'a> Term<'a> {
             || query.format_result().is_some_and(|result| self.matches_result(&result))
     }
 
-    /// Matches the ID that a program would log. No row shows it, so a part of it would seem to match by chance.
+    /// Matches the whole query ID that a program would log. Rows do not show it, so a partial match would look wrong.
     fn matches_kad_id(&self, query: &Query) -> bool {
         query.call.as_ref().is_some_and(|call| call.kad == self.pattern)
             || query.kad_id().is_some_and(|id| id.eq_ignore_ascii_case(self.pattern))

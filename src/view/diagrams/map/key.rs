@@ -44,7 +44,7 @@ enum Role {
     /// The map shows where a lookup would start.
     Preview,
     BelowLookup,
-    /// The map replaces a lookup that peers have outdated. Its sentence names up to this many of them in a row.
+    /// The map replaces an outdated lookup. Its sentence gives a count instead of more than `max_named` names.
     InPlaceOfLookup {
         max_named: usize,
     },

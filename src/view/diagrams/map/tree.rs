@@ -42,7 +42,7 @@ pub(super) struct Tree {
     pub(super) is_below_lookup: bool,
     /// Whether the heading is on a divider above the map.
     pub(super) has_divider: bool,
-    /// Whether the map is meant to name every node in few rows. It then reserves none for a bracket that it lacks.
+    /// Whether to give every node a leaf in as few rows as possible. Only a bracket that is drawn then gets a row.
     pub(super) is_compact: bool,
     /// Whether to omit the sentence below the tree that describes the route.
     pub(super) hides_route: bool,

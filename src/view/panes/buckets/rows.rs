@@ -149,7 +149,7 @@ impl<'a> TableLayout<'a> {
     }
 
     fn without_prefixes(scene: &Scene, table: Table<'a>, width: u16) -> Self {
-        // Names get the room that would align the titles, and that a full bucket's count would need.
+        // To leave more room for names, these columns are only as wide as their current contents.
         let (number, count) = if names::claims_width(scene) > 0 {
             (table.number_width(scene) + text::width(" ◆"), count_width(scene, table.largest_bucket()))
         } else {

@@ -50,7 +50,7 @@ impl<'a> VisibleQueries<'a> {
         let remaining = if hidden_running > 0 { reserved } else { height.saturating_sub(used) };
         let finished_count = finished.len();
         if !frame::has_focus(scene, Pane::Queries) {
-            finished = chooser.without_surplus_routine(without_done_chores(scene, finished), remaining);
+            finished = chooser.without_surplus_routine(without_successful_upkeep(scene, finished), remaining);
         }
         let lower = chooser.window(&finished, remaining, clicked_line.map(|line| line.saturating_sub(to_u16(used))));
 
@@ -129,19 +129,20 @@ impl Chooser<'_> {
 
 /// Returns the number of queries that have a row if there is room.
 pub(super) fn count(scene: &Scene) -> usize {
-    without_done_chores(scene, scene.state.queries.iter().collect()).len()
+    without_successful_upkeep(scene, scene.state.queries.iter().collect()).len()
 }
 
 /// Removes the automatic bootstraps and checks that have succeeded, unless the user is looking through the queries.
-/// Earlier failures of the same chore go too, or they would seem to be the latest news. `queries` are newest first.
-fn without_done_chores<'a>(scene: &Scene, mut queries: Vec<&'a Query>) -> Vec<&'a Query> {
+/// Earlier failures for the same key are removed too, or they would look current. `queries` are newest first.
+fn without_successful_upkeep<'a>(scene: &Scene, mut queries: Vec<&'a Query>) -> Vec<&'a Query> {
     if !runs_upkeep(&scene.state.session) || is_browsed(scene) || shows_table(scene) {
         return queries;
     }
     let mut done = HashSet::new();
     queries.retain(|query| {
-        let is_chore = query.is_automatic_check() || (query.kind == Kind::Bootstrap && is_background(query));
-        if !is_chore || query.finished.is_none() {
+        let is_bootstrap_or_check =
+            query.is_automatic_check() || (query.kind == Kind::Bootstrap && is_background(query));
+        if !is_bootstrap_or_check || query.finished.is_none() {
             return true;
         }
         if query.is_successful() {

@@ -1,4 +1,4 @@
-//! Tests that records which reached no peer are sent as soon as a peer can store it.
+//! Tests that records which reached no peer are sent as soon as a peer can store them.
 
 use std::{sync::Arc, time::Duration};
 

@@ -112,7 +112,7 @@ fn bootstrap_failures(state: &State) -> impl Iterator<Item = (String, &Warning)>
 }
 
 impl State {
-    /// Returns the latest warning about a bootstrap address, if no other one has failed.
+    /// Returns the latest warning about an unreachable bootstrap address, if exactly one address has failed.
     pub fn only_bootstrap_failure(&self) -> Option<&Warning> {
         let mut failures = bootstrap_failures(self);
         let (address, warning) = failures.next()?;

@@ -76,7 +76,7 @@ impl State {
         changes
     }
 
-    /// Returns the peers that have joined since a query stored its record, and have got it too, in order of arrival.
+    /// Returns the peers that joined after a query had stored its record and have since received it, oldest first.
     pub fn reached_newcomers(&self, query: &Query, holders: &Holders) -> Vec<PeerId> {
         let arrivals = self.turnover.since(query.started).filter(|entry| entry.kind == TurnoverKind::Joined);
         let mut newcomers = Vec::new();

@@ -49,12 +49,13 @@ impl Copies<'_> {
     /// Returns a clause that starts with a semicolon for the query's recipients that have left, and one for those that
     /// are unreachable.
     fn describe_departures(&self, query: &Query, max_named: usize) -> String {
-        let fates = [(Mark::Left, "has left", "have left"), (Mark::Unreachable, "is unreachable", "are unreachable")];
+        let departures =
+            [(Mark::Left, "has left", "have left"), (Mark::Unreachable, "is unreachable", "are unreachable")];
         let mut clauses = Vec::new();
-        for (mark, singular, plural) in fates {
-            let has_fate =
+        for (mark, singular, plural) in departures {
+            let has_mark =
                 |peer: &PeerId| self.scene.state.peers.get(peer).and_then(Mark::for_peer_fault) == Some(mark);
-            let peers: Vec<PeerId> = query.stored_at.iter().copied().filter(has_fate).collect();
+            let peers: Vec<PeerId> = query.stored_at.iter().copied().filter(has_mark).collect();
             if !peers.is_empty() {
                 clauses.push(format!("; {} {}", self.list(&peers, max_named), inflect(peers.len(), singular, plural)));
             }

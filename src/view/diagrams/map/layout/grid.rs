@@ -127,7 +127,7 @@ fn starts_far_from_key(tree: &Tree, columns: &[Column]) -> bool {
     columns.iter().take_while(|column| !column.has_any_closest(tree)).any(|column| column.has_this_node(tree))
 }
 
-/// Returns what remains of `height` after one row for the names, and any for the bracket.
+/// Returns what remains of `height` after the row for the names and the bracket's row, if there is one.
 fn rows_above_names(tree: &Tree, height: usize) -> usize {
     height - 1 - usize::from(tree.has_bracket_row())
 }
