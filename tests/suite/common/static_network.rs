@@ -185,7 +185,7 @@ fn spawn_node(
 }
 
 /// Spawns a listener that accepts connections and keeps them open, but never responds.
-fn spawn_silent_listener(address: Multiaddr) {
+pub(crate) fn spawn_silent_listener(address: Multiaddr) {
     let listener = ListenerId::next();
     let mut transport = scopeguard::guard(MemoryTransport::new().boxed(), move |mut transport| {
         transport.remove_listener(listener);

@@ -15,7 +15,7 @@ use kadscope::{
 use kadscope_engine::{
     command::NodeCommand,
     demo,
-    dht::{Change, Direction, Failure, NodeEvent, PROTOCOL, PeerId, Phase, QueryId, Rpc, RpcKind},
+    dht::{Change, Direction, Failure, Key, NodeEvent, PROTOCOL, PeerId, Phase, QueryId, Rpc, RpcKind},
     event::{Event, Warning},
     node, session,
 };
@@ -24,9 +24,11 @@ use libp2p::identity::Keypair;
 use crate::common::{
     NodeHarness,
     assertions::opening_clause,
+    default_node_config,
     identity::new_identity,
     key, report_skipped,
-    static_network::{NodeCondition, StaticNetwork},
+    scripted::{CLOSER_PEERS_FIELD, FIND_NODE, ScriptedPeer, return_peers},
+    static_network::{NodeCondition, StaticNetwork, random_identity, spawn_silent_listener},
     wait::Deadline,
 };
 
@@ -163,6 +165,53 @@ async fn every_key_type_connects_over_tcp_and_quic() {
             let (_, output) = node.run("providers film").await;
             assert!(output.starts_with("providers film: 1 peer ("), "{case}: {output}");
         }
+    }
+}
+
+/// Returns the RPC events that belong to a query.
+fn query_rpcs(events: &[Event]) -> impl Iterator<Item = &Rpc> {
+    events.iter().filter_map(|event| match event {
+        Event::Node(NodeEvent::Rpc(rpc)) if rpc.query.is_some() => Some(rpc),
+        _ => None,
+    })
+}
+
+/// Returns the RPC events of the latest query that a command has started.
+fn command_rpcs(node: &NodeHarness) -> impl Iterator<Item = &Rpc> {
+    let query = node.state.queries.iter().find(|query| query.is_from_command()).map(|query| query.id);
+    query_rpcs(&node.events).filter(move |rpc| rpc.query == query)
+}
+
+#[tokio::test]
+async fn request_is_not_sent_if_dial_outlasts_lookup() {
+    let (_, silent_peer, silent_address) = random_identity();
+    spawn_silent_listener(silent_address.clone());
+    let target = ScriptedPeer::start(return_peers(&[])).await;
+    let closer_peers = [(target.peer, vec![target.address]), (silent_peer, vec![silent_address])];
+    let referrer = ScriptedPeer::start(return_peers(&[(FIND_NODE, CLOSER_PEERS_FIELD, &closer_peers)])).await;
+
+    // A lookup dials both peers at once. With k = 1, it ends as soon as the one whose ID is the key has responded.
+    let key = Key::new(target.peer.to_bytes());
+    for command in [
+        NodeCommand::Closest { key: key.clone() },
+        NodeCommand::Put { key: key.clone(), value: b"value".to_vec(), in_region: false },
+        NodeCommand::Provide { key, in_region: false },
+    ] {
+        let mut config = default_node_config();
+        config.k = 1;
+        config.policy = node::Policy::DEMO;
+        config.listen = vec!["/memory/0".parse().expect("valid multiaddr")];
+        config.initial_table = Some(vec![(referrer.peer, referrer.address.clone())]);
+        let mut node = NodeHarness::start_node(config).await;
+
+        node.send_command(command.clone()).await;
+        let to_silent_peer = |rpc: &&Rpc| rpc.peer == silent_peer;
+        node.wait_until(|node| command_rpcs(node).filter(to_silent_peer).count() == 2).await;
+
+        // The request is dropped when the lookup ends, which is before the query stores anything.
+        let lookup = command_rpcs(&node).take_while(|rpc| rpc.kind == RpcKind::FindNode);
+        let phases: Vec<&Phase> = lookup.filter(to_silent_peer).map(|rpc| &rpc.phase).collect();
+        assert_eq!(phases, [&Phase::Dialing, &Phase::NotSent], "{command:?}");
     }
 }
 

@@ -2,7 +2,8 @@
 
 use super::*;
 
-/// Returns the peers that have not yet responded to a request of a query.
+/// Returns the peers whose latest request has no outcome yet. kad identifies a response only by its query and peer, so
+/// if two requests of a bootstrap to one peer overlap, the earlier one gets no outcome of its own.
 fn peers_with_pending_requests(events: &[Event]) -> HashSet<PeerId> {
     let mut peers = HashSet::new();
     for rpc in query_rpcs(events) {
@@ -15,28 +16,18 @@ fn peers_with_pending_requests(events: &[Event]) -> HashSet<PeerId> {
     peers
 }
 
-/// Returns the RPC events that belong to a query.
-fn query_rpcs(events: &[Event]) -> impl Iterator<Item = &Rpc> {
-    events.iter().filter_map(|event| match event {
-        Event::Node(NodeEvent::Rpc(rpc)) if rpc.query.is_some() => Some(rpc),
-        _ => None,
-    })
-}
-
 #[tokio::test]
 #[ignore = "waits for kad's real clock: cargo test -- --ignored slow::"]
-async fn request_is_not_sent_if_dial_outlasts_lookup() {
+async fn last_request_to_each_peer_has_an_outcome_despite_loss() {
     let node_config = node::Config::new(new_identity());
     let config = demo::Config { latency: Duration::from_millis(20), ..demo::Config::new(200, 7, node_config) };
     let mut network = NodeHarness::start_demo_with_config(config).await;
     network.run("loss 10").await;
     network.run("bootstrap").await;
+    assert!(query_rpcs(&network.events).any(|rpc| rpc.phase == Phase::Dialing), "the bootstrap should dial peers");
 
     // This is slow because kad waits 10 s for each response.
     network.wait_until(|network| peers_with_pending_requests(&network.events).is_empty()).await;
-
-    let has_unsent_request = query_rpcs(&network.events).any(|rpc| rpc.phase == Phase::NotSent);
-    assert!(has_unsent_request, "no dial outlasted its lookup, so nothing was tested");
 }
 
 #[tokio::test(flavor = "multi_thread")]
