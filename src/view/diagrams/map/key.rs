@@ -44,7 +44,7 @@ enum Role {
     /// The map shows where a lookup would start.
     Preview,
     BelowLookup,
-    /// The map replaces an outdated lookup. Its sentence gives a count instead of more than `max_named` names.
+    /// The map replaces an outdated lookup. Its sentence names at most `max_named` peers, and counts a larger group.
     InPlaceOfLookup {
         max_named: usize,
     },
