@@ -534,7 +534,7 @@ fn recording_in_manual_can_be_played() {
     let player = open_at_end(&path);
     let state = player.state().state().expect("a node is selected");
     let query = state.queries.iter().next().expect("the recording has a query");
-    assert!(query.verdict.as_ref().is_some_and(|verdict| verdict.is_ok()), "{:?}", query.verdict);
+    assert!(query.is_successful(), "{:?}", query.verdict);
     assert_eq!(query.best_value(), Some((&b"hello"[..], 1)));
     assert_eq!(state.notices.newest_first().count(), 2, "the example should cause no warnings");
 }

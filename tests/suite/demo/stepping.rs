@@ -334,7 +334,7 @@ async fn peers_lost_between_lookup_and_store_are_reported() {
 
     let query = node.state.queries.get(query).expect("the query has just ended");
     let output = query.format_result().expect("the query has ended");
-    assert!(query.verdict.as_ref().is_some_and(|verdict| verdict.is_ok()), "{output}");
+    assert!(query.is_successful(), "{output}");
     assert!(output.contains("told 17 peers that this node has it ("), "{output}");
     assert!(output.contains("), failed to reach 3 more"), "{output}");
 }

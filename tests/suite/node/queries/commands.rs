@@ -24,7 +24,6 @@ use libp2p::identity::Keypair;
 use crate::common::{
     NodeHarness,
     assertions::opening_clause,
-    default_node_config,
     identity::new_identity,
     key, report_skipped,
     scripted::{CLOSER_PEERS_FIELD, FIND_NODE, ScriptedPeer, return_peers},
@@ -197,12 +196,12 @@ async fn request_is_not_sent_if_dial_outlasts_lookup() {
         NodeCommand::Put { key: key.clone(), value: b"value".to_vec(), in_region: false },
         NodeCommand::Provide { key, in_region: false },
     ] {
-        let mut config = default_node_config();
-        config.k = 1;
-        config.policy = node::Policy::DEMO;
-        config.listen = vec!["/memory/0".parse().expect("valid multiaddr")];
-        config.initial_table = Some(vec![(referrer.peer, referrer.address.clone())]);
-        let mut node = NodeHarness::start_node(config).await;
+        let mut node = NodeHarness::start_in_memory(|config| {
+            config.k = 1;
+            config.policy = node::Policy::DEMO;
+            config.initial_table = Some(vec![(referrer.peer, referrer.address.clone())]);
+        })
+        .await;
 
         node.send_command(command.clone()).await;
         let to_silent_peer = |rpc: &&Rpc| rpc.peer == silent_peer;

@@ -459,7 +459,7 @@ fn value_that_only_this_node_has_is_a_warning() {
     }
     simulation.finish();
 
-    assert!(simulation.query().verdict.as_ref().is_some_and(|verdict| verdict.is_ok()));
+    assert!(simulation.query().is_successful());
     let pane = simulation.world.draw(120, 36, &Theme::color()).pane_text(Pane::Queries);
     assert_shows(&pane, "! get greeting");
     assert_shows(&pane, "Found “hello” only on this node: no peer responded.");
