@@ -1,10 +1,11 @@
 //! The socket through which viewers attach to the node. Each viewer receives the event log, and sends commands as text.
 
 use std::{
-    io::{self, BufReader, Write},
+    io::{self, BufReader, ErrorKind, Write},
     net::Shutdown,
     path::PathBuf,
     thread,
+    time::Duration,
 };
 
 use kadscope_tap::{Socket, ViewerStream, internal::VIEWER_STALL_TIMEOUT};
@@ -15,6 +16,9 @@ use kadscope_engine::{
     encoding::{LineError, Lines},
     session::{Hub, ViewerHandle},
 };
+
+/// How often a connection is checked whose other end has stopped sending, but may still be reading.
+const CLOSE_CHECK_INTERVAL: Duration = Duration::from_secs(1);
 
 /// Something that happened on a connection to the socket.
 pub(super) enum ViewerEvent {
@@ -61,7 +65,12 @@ pub(super) fn accept_viewers(
         let _ = connection.set_write_timeout(Some(VIEWER_STALL_TIMEOUT));
         let handle = hub.add_viewer(ClosingWriter(connection.try_clone()?))?;
         let events = events.clone();
-        thread::Builder::new().name("viewer".to_owned()).spawn(move || read_commands(&connection, handle, &events))?;
+        let hub = hub.clone();
+        thread::Builder::new().name("viewer".to_owned()).spawn(move || {
+            read_commands(&connection, handle, &events);
+            wait_until_closed(&connection);
+            hub.remove_viewer(handle);
+        })?;
         Ok(())
     };
 
@@ -127,6 +136,13 @@ fn read_commands(connection: &ViewerStream, handle: ViewerHandle, events: &mpsc:
     if let Some(viewer) = viewer {
         // The service may have ended already.
         let _ = events.blocking_send(ViewerEvent::Disconnected(viewer));
+    }
+}
+
+/// Waits until the other end has stopped reading too. A quiet node has no event to send, so it sends zero bytes.
+fn wait_until_closed(mut connection: &ViewerStream) {
+    while connection.write(&[]).err().is_none_or(|error| error.kind() == ErrorKind::WouldBlock) {
+        thread::sleep(CLOSE_CHECK_INTERVAL);
     }
 }
 

@@ -11,8 +11,8 @@ use std::{
     mem,
     sync::{
         Arc,
-        atomic::{AtomicU64, Ordering::Relaxed},
-        mpsc::{Receiver, RecvTimeoutError, SyncSender, TrySendError, sync_channel},
+        atomic::{AtomicU64, AtomicUsize, Ordering::Relaxed},
+        mpsc::{Receiver, RecvTimeoutError, Sender, channel},
     },
     thread::{self, JoinHandle},
     time::{Duration, Instant},
@@ -101,7 +101,8 @@ type QueuedEntry = (RecordingEntry, Option<Charge>);
 
 /// A handle to the thread that writes a recording.
 pub struct RecordingWriter {
-    sender: SyncSender<QueuedEntry>,
+    /// A bounded channel would allocate its whole capacity at once, for each viewer.
+    sender: Sender<QueuedEntry>,
     counters: Arc<WriterCounters>,
     /// The thread returns `true` if it wrote all entries that were queued.
     thread: JoinHandle<bool>,
@@ -109,6 +110,7 @@ pub struct RecordingWriter {
 
 #[derive(Default)]
 struct WriterCounters {
+    entries_queued: AtomicUsize,
     lines_written: AtomicU64,
     entries_dropped: AtomicU64,
 }
@@ -123,7 +125,7 @@ impl RecordingWriter {
         preamble: Preamble,
         on_error: impl Fn(WriteError) + Send + 'static,
     ) -> io::Result<Self> {
-        let (sender, receiver) = sync_channel(MAX_QUEUED_ENTRIES);
+        let (sender, receiver) = channel();
         let counters = Arc::new(WriterCounters::default());
         let writer = WriterThread::new(output, Arc::clone(&counters));
 
@@ -146,14 +148,12 @@ impl RecordingWriter {
 
     /// Like [`Self::write`], but holds `charge` for as long as the entry is queued.
     pub(crate) fn write_charged(&self, entry: RecordingEntry, charge: Option<Charge>) -> bool {
-        match self.sender.try_send((entry, charge)) {
-            Ok(()) => true,
-            Err(TrySendError::Full(_)) => {
-                self.counters.entries_dropped.fetch_add(1, Relaxed);
-                false
-            }
-            Err(TrySendError::Disconnected(_)) => false,
+        if self.counters.entries_queued.load(Relaxed) >= MAX_QUEUED_ENTRIES {
+            self.counters.entries_dropped.fetch_add(1, Relaxed);
+            return false;
         }
+        self.counters.entries_queued.fetch_add(1, Relaxed);
+        self.sender.send((entry, charge)).is_ok()
     }
 
     /// Waits until the queue has been written, but gives up if the writer makes no progress for `stall_timeout`.
@@ -412,6 +412,7 @@ impl WriterThread {
     }
 
     fn on_entry(&mut self, entry: RecordingEntry) -> io::Result<()> {
+        self.counters.entries_queued.fetch_sub(1, Relaxed);
         match entry {
             RecordingEntry::Snapshot(snapshot) => self.on_snapshot(snapshot),
             entry => {

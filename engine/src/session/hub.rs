@@ -272,6 +272,11 @@ impl Hub {
         Ok(viewer)
     }
 
+    /// Frees the queue and the thread of a viewer that has closed its connection.
+    pub fn remove_viewer(&self, viewer: ViewerHandle) {
+        self.subscribers().viewers.remove(&viewer);
+    }
+
     /// Tells a viewer the command ID of a line that it has sent. Lines are acknowledged in the order of their arrival.
     pub(super) fn acknowledge(&self, viewer: ViewerHandle, command_id: CommandId) {
         let Some(node) = self.observed_node() else { return };

@@ -1,6 +1,11 @@
 //! `kadscope attach -c` gives the same answers as `kadscope run`, and the files of a command stay with the viewer.
 
-use std::{fs, process::Output};
+use std::{
+    fs,
+    io::{BufRead as _, BufReader},
+    os::unix::net::UnixStream,
+    process::Output,
+};
 
 use serde_json::Value;
 use tempfile::TempDir;
@@ -9,6 +14,8 @@ use super::server::Server;
 use crate::{
     common::{
         assertions::{assert_contains, assert_ends_with, assert_not_contains, assert_starts_with},
+        is_linux,
+        memory::process_resident_memory_kb,
         process::{LOOPBACK_ARGS, RunToEnd as _, command_args, kadscope, stderr_text, stdout_text},
         temp_dir,
         terminal::Terminal,
@@ -229,4 +236,31 @@ fn panes_show_a_key_as_the_cid_that_was_typed() {
     terminal.wait_for_screen("the record's row", |screen| {
         screen.lines().any(|line| line.contains("bafkrei") && line.contains("provid") && !line.contains("provide "))
     });
+}
+
+#[test]
+fn viewers_cost_little_memory_and_leave_no_thread_behind() {
+    const VIEWERS: usize = 30;
+    if !is_linux("/proc") {
+        return;
+    }
+    let server = Server::start(&[]);
+    let pid = server.pid().to_string();
+    let count_threads = || fs::read_dir(format!("/proc/{pid}/task")).expect("the node is running").count();
+    attach(&server, &["id"]);
+    let threads_before = count_threads();
+    let memory_before = process_resident_memory_kb(&pid);
+
+    let viewers = [(); VIEWERS].map(|()| UnixStream::connect(server.socket()).expect("failed to connect"));
+    for viewer in &viewers {
+        BufReader::new(viewer).read_line(&mut String::new()).expect("failed to read the first event");
+    }
+    let growth = process_resident_memory_kb(&pid).saturating_sub(memory_before);
+    assert!(growth < VIEWERS * 2_000, "{growth} kB for {VIEWERS} viewers");
+
+    drop(viewers);
+    wait_until(
+        || count_threads() <= threads_before,
+        || format!("{} threads, {threads_before} before", count_threads()),
+    );
 }
