@@ -46,11 +46,9 @@ pub enum Role {
 pub struct FilesInUse {
     pub data_dir: Option<PathBuf>,
     pub files: Vec<(Role, PathBuf)>,
-    /// Whether the node runs in another process, so that its keys can be recognized only by their contents.
-    pub is_viewer: bool,
 }
 
-static PROTECTED: RwLock<FilesInUse> = RwLock::new(FilesInUse { data_dir: None, files: Vec::new(), is_viewer: false });
+static PROTECTED: RwLock<FilesInUse> = RwLock::new(FilesInUse { data_dir: None, files: Vec::new() });
 
 impl FilesInUse {
     /// Returns why `path` must not be written. A use in the `allowed` role is no obstacle.
@@ -59,11 +57,9 @@ impl FilesInUse {
         if self.data_dir.as_deref().is_some_and(|dir| DataDir::uses_file(dir, path)) || DataDir::is_data_file(path) {
             return Some(Role::Data);
         }
-        if self.is_viewer && is_private_key(path) {
-            return Some(Role::PrivateKey);
-        }
         let mut files = self.files.iter().filter(|(role, _)| Some(*role) != allowed);
-        files.find(|(_, file)| is_same_regular_file(path, file)).map(|(role, _)| *role)
+        let named = files.find(|(_, file)| is_same_regular_file(path, file)).map(|(role, _)| *role);
+        named.or_else(|| is_private_key(path).then_some(Role::PrivateKey))
     }
 
     /// Makes [`check`] refuse commands that would write one of these files.

@@ -42,7 +42,6 @@ impl Arguments {
             _ => {}
         }
         let files = files.into_iter().map(|(role, path)| (role, path.clone())).collect();
-        let is_viewer = matches!(self.subcommand, Some(Subcommands::Attach(_)));
-        FilesInUse { data_dir: options.data.clone(), files, is_viewer }
+        FilesInUse { data_dir: options.data.clone(), files }
     }
 }

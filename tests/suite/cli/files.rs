@@ -324,6 +324,7 @@ fn commands_do_not_overwrite_the_files_of_the_node() {
         (&["--data", &data][..], &identity, "a file of the data directory"),
         (&[], &identity, "a file of the data directory"),
         (&["--identity", &key], &key, "the identity file"),
+        (&[], &key, "a private key"),
         (&[], &log, "the log"),
     ] {
         for command in [format!("get --output {file} k"), format!("export {file}"), format!("record {file}")] {
