@@ -135,7 +135,7 @@ fn read_and_compact(path: &Path) -> io::Result<Contents> {
     if lines.len() > MAX_LINES_IN_FILE || needs_conversion {
         let new_bytes =
             if needs_conversion { (recent_lines.join("\n") + "\n").into_bytes() } else { truncate_raw(&bytes) };
-        if files::replace(path, &new_bytes).is_ok() {
+        if files::replace(path, &new_bytes, PRIVATE_FILE_MODE).is_ok() {
             needs_newline = false;
 
             // Another process may have appended to the old file since it was read.

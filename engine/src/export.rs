@@ -33,17 +33,16 @@ pub fn render_document(
     now: Timestamp,
     recent_events: Option<&str>,
 ) -> Result<String, String> {
-    let has_extension = |expected: &str| path.extension().is_some_and(|actual| actual.eq_ignore_ascii_case(expected));
     let last_crawl = || {
         state.crawls.latest.as_deref().ok_or_else(|| {
             format!("export: {} not saved: there are no crawl results to export. Run `crawl` first", path.display())
         })
     };
 
-    if has_extension("csv") {
+    if has_extension(path, "csv") {
         return Ok(crawl::format_csv(last_crawl()?, demo));
     }
-    if has_extension("dot") {
+    if has_extension(path, "dot") {
         let crawl = last_crawl()?;
         if !crawl.plan.read_tables {
             return Err(format!(
@@ -55,6 +54,10 @@ pub fn render_document(
         return Ok(crawl::format_dot(crawl, demo));
     }
     Ok(format_json(state, demo, now, recent_events))
+}
+
+fn has_extension(path: &Path, expected: &str) -> bool {
+    path.extension().is_some_and(|actual| actual.eq_ignore_ascii_case(expected))
 }
 
 fn format_json(state: &State, demo: &DemoNetwork, now: Timestamp, recent_events: Option<&str>) -> String {

@@ -37,27 +37,27 @@ pub fn expand_tilde(path: impl Into<PathBuf>) -> PathBuf {
     }
 }
 
-/// Replaces the contents of a file, or creates it.
+/// Replaces the contents of a file, or creates it with `mode`.
 ///
 /// # Errors
 /// Returns an error if the file cannot be written. Its old contents are then preserved.
-pub fn replace(path: &Path, contents: &[u8]) -> io::Result<()> {
+pub fn replace(path: &Path, contents: &[u8], mode: u32) -> io::Result<()> {
     let target = resolve_symlinks(path);
     let metadata = match fs::metadata(&target) {
         Ok(metadata) => metadata,
-        Err(error) if error.kind() == ErrorKind::NotFound => return write_atomically(&target, contents, None),
+        Err(error) if error.kind() == ErrorKind::NotFound => return write_atomically(&target, contents, mode, None),
         Err(error) => return Err(error),
     };
 
     if !metadata.is_file() || is_descriptor_path(&target) {
-        let file = open_append(&target, DEFAULT_FILE_MODE, WRITE_TIMEOUT)?;
+        let file = open_append(&target, mode, WRITE_TIMEOUT)?;
         return TimeoutWriter { file, timeout: WRITE_TIMEOUT }.write_all(contents);
     }
 
     // A rename would bypass the permissions and locks of the file, so they are checked first.
     try_lock(&OpenOptions::new().write(true).open(&target)?)?;
 
-    if !has_multiple_links(&metadata) && write_atomically(&target, contents, Some(&metadata)).is_ok() {
+    if !has_multiple_links(&metadata) && write_atomically(&target, contents, mode, Some(&metadata)).is_ok() {
         return Ok(());
     }
     overwrite_in_place(&target, contents)
@@ -91,7 +91,7 @@ pub(crate) fn open_append_exclusive(path: &Path, timeout: Duration) -> io::Resul
         let _ = file.seek(SeekFrom::End(0));
         return Ok(file);
     }
-    open_append(path, DEFAULT_FILE_MODE, timeout)
+    open_append(path, PRIVATE_FILE_MODE, timeout)
 }
 
 #[cfg(unix)]
@@ -265,14 +265,16 @@ fn is_descriptor_path(path: &Path) -> bool {
 }
 
 /// Writes a temporary file next to `path`, and renames it. It gets the owner and mode of the `existing` file, if any.
-fn write_atomically(path: &Path, contents: &[u8], existing: Option<&Metadata>) -> io::Result<()> {
+fn write_atomically(path: &Path, contents: &[u8], mode: u32, existing: Option<&Metadata>) -> io::Result<()> {
     let dir = path.parent().filter(|dir| !dir.as_os_str().is_empty()).unwrap_or(Path::new("."));
     // A missing directory is reported here, because the next error would name a temporary file unknown to the user.
     fs::metadata(dir)?;
 
     let mut builder = tempfile::Builder::new();
     #[cfg(unix)]
-    builder.permissions(std::os::unix::fs::PermissionsExt::from_mode(DEFAULT_FILE_MODE));
+    builder.permissions(std::os::unix::fs::PermissionsExt::from_mode(mode));
+    #[cfg(not(unix))]
+    let _ = mode;
     let mut temp_file = builder.prefix(".").suffix(".part").tempfile_in(dir).map_err(|error| error.kind())?;
 
     if let Some(existing) = existing {

@@ -95,7 +95,8 @@ impl PageOptions {
         let file_name = self.path.file_stem().unwrap_or_default().to_string_lossy();
         let title = self.title.as_deref().filter(|title| !title.trim().is_empty()).unwrap_or(&file_name);
         let (html, step_count) = page.render(title, links);
-        files::replace(&self.path, html.as_bytes()).map_err(|error| Error::SavePage(self.path.clone(), error))?;
+        files::replace(&self.path, html.as_bytes(), files::DEFAULT_FILE_MODE)
+            .map_err(|error| Error::SavePage(self.path.clone(), error))?;
         print_message(&format!("saved {}: {}", self.path.display(), pluralize(step_count, "step")));
         Ok(ExitReason::Done)
     }
@@ -173,7 +174,8 @@ pub async fn export_course(CourseConfig { directory, pages }: CourseConfig) -> R
 
     let path = directory.join(course::INDEX_FILE);
     let index = course::render_index(&chapters);
-    files::replace(&path, index.as_bytes()).map_err(|error| Error::SavePage(path.clone(), error))?;
+    files::replace(&path, index.as_bytes(), files::DEFAULT_FILE_MODE)
+        .map_err(|error| Error::SavePage(path.clone(), error))?;
     print_message(&format!("saved {}", path.display()));
     Ok(ExitReason::Done)
 }

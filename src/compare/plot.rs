@@ -92,7 +92,8 @@ impl<'a> Plot<'a> {
         }
 
         let svg = self.figure(rows).render();
-        files::replace(self.path, svg.as_bytes()).map_err(|error| Error::SavePage(self.path.to_owned(), error))?;
+        files::replace(self.path, svg.as_bytes(), files::DEFAULT_FILE_MODE)
+            .map_err(|error| Error::SavePage(self.path.to_owned(), error))?;
         print_message(&format!("saved the plot to {}", self.path.display()));
         Ok(())
     }

@@ -4,10 +4,9 @@ mod backlog;
 
 pub use backlog::{Backlog, Charge, VIEWER_STALL_TIMEOUT};
 
-#[cfg(any(unix, windows))]
-use std::fs::File;
 use std::{
     collections::VecDeque,
+    fs::File,
     path::{Path, PathBuf},
 };
 
@@ -70,4 +69,9 @@ pub fn open_as_only_writer(options: &mut std::fs::OpenOptions, path: &Path) -> s
         Err(error) if error.raw_os_error() == Some(ERROR_SHARING_VIOLATION) => Ok(None),
         Err(error) => Err(error),
     }
+}
+
+/// Gives a new file the mode of the one that it continues. If the file system has no modes, that is no error.
+pub fn copy_permissions(old: &File, new: &File) {
+    let _ = old.metadata().and_then(|metadata| new.set_permissions(metadata.permissions()));
 }

@@ -2,7 +2,12 @@
 
 use std::path::Path;
 
-use crate::{command::ScreenFormat, dht::plain_error_message, files};
+use super::has_extension;
+use crate::{
+    command::ScreenFormat,
+    dht::plain_error_message,
+    files::{self, DEFAULT_FILE_MODE, PRIVATE_FILE_MODE},
+};
 
 /// File extensions of binary formats, under which text must not be saved.
 const BINARY_EXTENSIONS: [&str; 21] = [
@@ -31,13 +36,14 @@ impl Renderers<'_> {
     pub(crate) fn save_document(self, path: &Path, recent_events: Option<&str>) -> Result<String, String> {
         check_extension("export", path, EXPORT_FORMATS_HINT)?;
         let document = (self.document)(path, recent_events)?;
-        save("export", path, &document)
+        let has_values = !has_extension(path, "csv") && !has_extension(path, "dot");
+        save("export", path, &document, if has_values { PRIVATE_FILE_MODE } else { DEFAULT_FILE_MODE })
     }
 
     /// Runs `screen`, and returns its result.
     pub(crate) fn save_screen(self, path: &Path, format: ScreenFormat) -> Result<String, String> {
         check_extension("screen", path, SCREEN_FORMATS_HINT)?;
-        save("screen", path, &(self.screen)(format))
+        save("screen", path, &(self.screen)(format), DEFAULT_FILE_MODE)
     }
 }
 
@@ -53,9 +59,9 @@ fn check_extension(command: &str, path: &Path, supported: &str) -> Result<(), St
     Ok(())
 }
 
-/// Replaces the file at `path` with `contents`, and returns the result of the command.
-fn save(command: &str, path: &Path, contents: &str) -> Result<String, String> {
-    files::replace(path, contents.as_bytes())
+/// Replaces the file at `path`, or creates it with `mode`, and returns the result of the command.
+fn save(command: &str, path: &Path, contents: &str, mode: u32) -> Result<String, String> {
+    files::replace(path, contents.as_bytes(), mode)
         .map_err(|error| format!("{command}: cannot write {}: {}", path.display(), plain_error_message(&error)))?;
     Ok(format!("{command}: saved {}", path.display()))
 }

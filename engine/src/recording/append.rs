@@ -3,7 +3,7 @@
 //! After a power cut, a file can end in an incomplete line or in zeros. Such a tail is moved to `FILE.damaged`.
 
 use std::{
-    fs::{File, OpenOptions},
+    fs::File,
     io::{self, Read as _, Seek as _, SeekFrom, Write as _},
     path::{Path, PathBuf},
     sync::Arc,
@@ -85,7 +85,7 @@ pub fn damaged_tail_path(path: &Path) -> PathBuf {
 fn back_up_tail(path: &Path, offset: u64) -> io::Result<()> {
     let mut recording = File::open(path)?;
     recording.seek(SeekFrom::Start(offset))?;
-    let mut backup = OpenOptions::new().create(true).append(true).open(damaged_tail_path(path))?;
+    let mut backup = files::open_append(&damaged_tail_path(path), files::PRIVATE_FILE_MODE, WRITE_TIMEOUT)?;
     io::copy(&mut recording, &mut backup)?;
     Ok(())
 }

@@ -12,7 +12,7 @@ use super::{
     error::WriteError,
 };
 use crate::files::{TimeoutWriter, file_id};
-use kadscope_tap::internal::rotated_path;
+use kadscope_tap::internal::{copy_permissions, rotated_path};
 
 /// The state of the file on disk, compared with what has been written to it.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -120,8 +120,14 @@ impl RecordingFile {
         Ok(true)
     }
 
+    /// Continues at the same path. The new file gets the mode of the old one, unless another program has created it.
     fn reopen(&mut self) -> io::Result<()> {
-        *self = Self { max_length: self.max_length, ..Self::open(&self.path, None)? };
+        let is_new = !self.path.exists();
+        let next = Self::open(&self.path, None)?;
+        if is_new {
+            copy_permissions(&self.writer.file, &next.writer.file);
+        }
+        *self = Self { max_length: self.max_length, ..next };
         Ok(())
     }
 }

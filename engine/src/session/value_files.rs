@@ -67,7 +67,7 @@ pub fn found_value(query: &Query) -> Option<&[u8]> {
 /// # Errors
 /// Returns a message if the file cannot be written. Its old contents are then preserved.
 pub fn save(query: &Query, value: &[u8], path: &Path) -> Result<String, String> {
-    files::replace(path, value)
+    files::replace(path, value, files::DEFAULT_FILE_MODE)
         .map_err(|error| format!("get: cannot write {}: {}", path.display(), plain_error_message(&error)))?;
     Ok(describe_saved(query, value, &path.display().to_string()))
 }

@@ -7,7 +7,10 @@ use std::{
     path::{Path, PathBuf},
 };
 
-use crate::{internal::rotated_path, output::instances::instance_paths};
+use crate::{
+    internal::{copy_permissions, rotated_path},
+    output::instances::instance_paths,
+};
 
 /// An append-only file that is renamed to `PATH.1` when it reaches half of its size limit.
 ///
@@ -39,7 +42,10 @@ impl<F> RotatingFile<F> {
     fn rotate(&mut self) -> io::Result<()> {
         let was_renamed = fs::rename(&self.path, rotated_path(&self.path)).is_ok();
         if was_renamed || !self.path.exists() {
-            (self.file, self.path) = open_for_append(&self.path)?;
+            let (file, path) = open_for_append(&self.path)?;
+            copy_permissions(&self.file, &file);
+            self.file = file;
+            self.path = path;
         }
         Ok(())
     }

@@ -58,7 +58,7 @@ fn replaced_file_keeps_permissions_and_owner() {
     let is_root = chown(&path, Some(NOBODY_ID), Some(NOBODY_ID)).is_ok();
     set_mode(&path, 0o640);
 
-    files::replace(&path, b"new").expect("failed to replace the file");
+    files::replace(&path, b"new", DEFAULT_FILE_MODE).expect("failed to replace the file");
 
     let metadata = fs::metadata(&path).expect("the file should exist");
     assert_eq!(read_file(&path), "new");
@@ -71,6 +71,20 @@ fn replaced_file_keeps_permissions_and_owner() {
 }
 
 #[test]
+fn new_files_with_values_are_private() {
+    let dir = tempfile::tempdir().expect("failed to create a temp dir");
+    let commands = ["put a b", "record off", "record second.jsonl", "export state.json"];
+    let mut command = kadscope_command(&["--demo", "5", "--record", "first.jsonl"], &commands);
+    let output = command.current_dir(&dir).run_to_end().expect("failed to run kadscope");
+    assert!(output.status.success(), "{}", combined_output(&output));
+
+    for name in ["first.jsonl", "second.jsonl", "state.json"] {
+        let mode = fs::metadata(dir.path().join(name)).expect("the file was saved").mode();
+        assert_eq!(mode & 0o777, 0o600, "{name}");
+    }
+}
+
+#[test]
 fn writing_to_symlink_updates_its_target_and_keeps_the_link() {
     let dir = tempfile::tempdir().expect("failed to create a temp dir");
     let link = dir.path().join("link");
@@ -80,7 +94,7 @@ fn writing_to_symlink_updates_its_target_and_keeps_the_link() {
     symlink("history", dotfiles.join("second")).expect("failed to create the second link");
 
     for contents in ["into a missing file", "into the same file"] {
-        files::replace(&link, contents.as_bytes()).expect("failed to replace the file");
+        files::replace(&link, contents.as_bytes(), DEFAULT_FILE_MODE).expect("failed to replace the file");
         assert_eq!(read_file(&dotfiles.join("history")), contents);
         assert!(fs::symlink_metadata(&link).expect("the link should exist").is_symlink());
     }
@@ -101,7 +115,7 @@ fn replacing_a_file_updates_its_hard_links() {
     fs::hard_link(&original, &link).expect("failed to create the link");
 
     for contents in ["new", "a text that is longer than the old one"] {
-        files::replace(&original, contents.as_bytes()).expect("failed to replace the file");
+        files::replace(&original, contents.as_bytes(), DEFAULT_FILE_MODE).expect("failed to replace the file");
         assert_eq!(read_file(&link), contents);
     }
 }
@@ -111,7 +125,7 @@ fn device_is_written_but_not_replaced() {
     let dir = tempfile::tempdir().expect("failed to create a temp dir");
     let Some(path) = create_null_device(dir.path()) else { return };
 
-    files::replace(&path, b"new").expect("failed to write to the device");
+    files::replace(&path, b"new", DEFAULT_FILE_MODE).expect("failed to write to the device");
     let mut device = files::open_append(&path, DEFAULT_FILE_MODE, WRITE_TIMEOUT).expect("failed to open the device");
     device.write_all(b"new").expect("failed to append to the device");
     drop(device);
@@ -129,7 +143,7 @@ fn named_pipe_receives_all_data() {
     });
 
     let sent = b"more than a pipe holds\n".repeat(50_000);
-    files::replace(&path, &sent).expect("failed to write to the pipe");
+    files::replace(&path, &sent, DEFAULT_FILE_MODE).expect("failed to write to the pipe");
 
     let received = reader.join().expect("the reader panicked");
     assert!(received == sent, "sent {} bytes, but received {} different ones", sent.len(), received.len());

@@ -3,7 +3,7 @@
 use std::{
     fs::{self, File},
     os::unix::{
-        fs::MetadataExt as _,
+        fs::{MetadataExt as _, PermissionsExt as _},
         net::{UnixListener, UnixStream},
     },
     path::Path,
@@ -83,6 +83,15 @@ fn rotated_files_continue_after_hangup() {
 }
 
 /// `logrotate` does this if it is given all files of the data folder.
+#[test]
+fn rotated_recording_keeps_its_mode() {
+    let server = Server::start(&WITH_RECORDING_AND_LOG);
+    fs::set_permissions(server.path("rec"), fs::Permissions::from_mode(0o640)).expect("failed to set the mode");
+    server.rename("rec", "rec.1");
+    server.wait_for_text("rec", SESSION_EVENT);
+    assert_eq!(fs::metadata(server.path("rec")).expect("the file exists").mode() & 0o777, 0o640);
+}
+
 #[test]
 fn rotated_records_are_written_again() {
     let mut server = Server::start(&["--data", "data"]);
