@@ -3,7 +3,8 @@
 
 use std::{
     collections::HashMap,
-    fs, io,
+    fs::{self, File},
+    io::{self, Read as _},
     path::{Path, PathBuf},
     time::Duration,
 };
@@ -158,6 +159,10 @@ pub async fn export_script(config: Config) -> Result<ExitReason, Error> {
 /// # Errors
 /// Returns an error if a lesson cannot be played or a file cannot be written.
 pub async fn export_course(CourseConfig { directory, pages }: CourseConfig) -> Result<ExitReason, Error> {
+    let index_path = directory.join(course::INDEX_FILE);
+    for path in pages.iter().map(|(_, config)| &config.page.path).chain([&index_path]) {
+        check_replaceable(path).map_err(|error| Error::SavePage(path.clone(), error))?;
+    }
     fs::create_dir_all(&directory).map_err(|error| Error::SavePage(directory.clone(), error))?;
 
     let chapters: Vec<Chapter> = pages.iter().map(|(chapter, _)| *chapter).collect();
@@ -172,12 +177,27 @@ pub async fn export_course(CourseConfig { directory, pages }: CourseConfig) -> R
         }
     }
 
-    let path = directory.join(course::INDEX_FILE);
     let index = course::render_index(&chapters);
-    files::replace(&path, index.as_bytes(), files::DEFAULT_FILE_MODE)
-        .map_err(|error| Error::SavePage(path.clone(), error))?;
-    print_message(&format!("saved {}", path.display()));
+    files::replace(&index_path, index.as_bytes(), files::DEFAULT_FILE_MODE)
+        .map_err(|error| Error::SavePage(index_path.clone(), error))?;
+    print_message(&format!("saved {}", index_path.display()));
     Ok(ExitReason::Done)
+}
+
+/// Refuses a file that kadscope did not write. The user has named only the directory, and may not expect to lose it.
+fn check_replaceable(path: &Path) -> io::Result<()> {
+    const HEAD_BYTES: u64 = 4_096;
+
+    if !path.is_file() {
+        return Ok(());
+    }
+    let mut start = Vec::new();
+    File::open(path)?.take(HEAD_BYTES).read_to_end(&mut start)?;
+    if course::is_own_page(&String::from_utf8_lossy(&start)) {
+        Ok(())
+    } else {
+        Err(io::Error::other("kadscope did not write the existing file; move it, or choose another directory"))
+    }
 }
 
 /// Plays a script and saves it, unless `stop` completes first.

@@ -5,6 +5,8 @@ use std::fmt::Write as _;
 use super::{escape, head};
 
 pub const INDEX_FILE: &str = "index.html";
+/// The head of every page has this tag, in all releases.
+const GENERATOR_TAG: &str = r#"<meta name="generator" content="kadscope">"#;
 const TITLE: &str = "How Kademlia works";
 const INTRODUCTION: &str = "Kademlia is the distributed hash table (DHT) behind IPFS and BitTorrent: it lets many computers \
     store and find values without a central server. These short lessons show it step by step, and ask you to predict \
@@ -48,6 +50,11 @@ impl Links {
             None => format!("<a class=onward href={INDEX_FILE}>Back to all lessons</a>\n"),
         }
     }
+}
+
+/// Returns whether a file that starts with this text is a page that kadscope has saved.
+pub fn is_own_page(start: &str) -> bool {
+    start.contains(GENERATOR_TAG)
 }
 
 /// Returns the page that lists the chapters.

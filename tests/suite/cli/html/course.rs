@@ -46,6 +46,19 @@ fn mistakes_are_reported_before_any_lesson_is_played() {
     }
 }
 
+#[test]
+fn course_does_not_replace_a_page_of_someone_else() {
+    for name in ["index.html", "lookup.html"] {
+        let lecture = Lecture::new("");
+        lecture.write(name, "my own work");
+        let result = lecture.run(&["learn", "--html", "."]);
+        assert_eq!(result.exit_code, Some(2), "{}", result.output);
+        assert_contains(&result.output, &format!("{name} not saved: kadscope did not write"));
+        assert_eq!(lecture.read(name), "my own work");
+        assert!(!lecture.dir.path().join("tour.html").exists(), "a page was saved");
+    }
+}
+
 mod slow {
     use kadscope::lessons;
 
@@ -57,6 +70,8 @@ mod slow {
     #[ignore = "slow: plays the tour and all lessons"]
     fn course_is_saved_as_a_website() {
         let lecture = Lecture::new("");
+        std::fs::create_dir(lecture.dir.path().join("site")).expect("failed to create a directory");
+        lecture.write("site/index.html", include_str!("../../../../assets/lecture.html"));
         lecture.run_successfully(&["learn", "--html", "site"]);
 
         let index = lecture.read("site/index.html");
