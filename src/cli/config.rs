@@ -79,8 +79,7 @@ type ColorTable = BTreeMap<String, Spanned<String>>;
 #[serde(deny_unknown_fields, rename_all = "kebab-case")]
 struct Network {
     protocol: Spanned<String>,
-    #[serde(default)]
-    bootstrap: Vec<Spanned<String>>,
+    bootstrap: Option<Vec<Spanned<String>>>,
     mode: Option<Spanned<String>>,
     swarm_key: Option<String>,
 }
@@ -266,10 +265,11 @@ impl ConfigFile {
 
         let mut config = Self::default();
         for (name, table) in &content.networks {
-            let network = table.get_ref().to_named_network(name)?;
+            let table = table.get_ref();
             match config.networks.iter_mut().find(|known| known.name == *name) {
-                Some(built_in) => *built_in = network,
-                None => config.networks.push(network),
+                Some(built_in) if table.amends(built_in) => table.apply_to(built_in)?,
+                Some(built_in) => *built_in = table.to_named_network(name)?,
+                None => config.networks.push(table.to_named_network(name)?),
             }
         }
 
@@ -299,9 +299,9 @@ impl ConfigFile {
         self.content.mouse
     }
 
-    /// Returns the path of the swarm key of a network that the file defines, if it has one.
-    pub(super) fn swarm_key_path(&self, network: &str) -> Option<PathBuf> {
-        self.content.networks.get(network)?.get_ref().swarm_key.as_ref().map(PathBuf::from)
+    /// Returns a network that the file defines, without the settings of any built-in network.
+    pub(super) fn own_network(&self, name: &str) -> Option<NamedNetwork> {
+        self.content.networks.get(name)?.get_ref().to_named_network(name).ok()
     }
 
     pub(super) fn demo_node_count(&self) -> Option<usize> {
@@ -406,19 +406,29 @@ impl Setting<'_> {
 }
 
 impl Network {
+    /// Returns whether the table is about the built-in network of its name, as opposed to a network of the user's own.
+    fn amends(&self, built_in: &NamedNetwork) -> bool {
+        *self.protocol.get_ref() == built_in.protocol && self.swarm_key.is_none()
+    }
+
     fn to_named_network(&self, name: &str) -> Result<NamedNetwork, SpanError> {
         let protocol = parse_spanned(&self.protocol, values::parse_protocol)?;
-        let bootstrap = self
-            .bootstrap
-            .iter()
-            .map(|address| parse_spanned(address, values::parse_multiaddr_or_host))
-            .collect::<Result<_, _>>()?;
-        let mode = match &self.mode {
-            Some(mode) => parse_spanned(mode, parse_mode)?,
-            None => ModeChoice::Server,
-        };
+        let mut network = NamedNetwork::user_defined(name.to_owned(), protocol);
+        self.apply_to(&mut network)?;
+        Ok(network)
+    }
 
-        Ok(NamedNetwork::user_defined(name.to_owned(), protocol, bootstrap, mode))
+    /// Changes only what the table sets.
+    fn apply_to(&self, network: &mut NamedNetwork) -> Result<(), SpanError> {
+        if let Some(addresses) = &self.bootstrap {
+            let parsed = addresses.iter().map(|address| parse_spanned(address, values::parse_multiaddr_or_host));
+            network.bootstrap = parsed.collect::<Result<_, _>>()?;
+        }
+        if let Some(mode) = &self.mode {
+            network.mode = Some(parse_spanned(mode, parse_mode)?);
+        }
+        network.swarm_key = self.swarm_key.as_ref().map(PathBuf::from);
+        Ok(())
     }
 }
 

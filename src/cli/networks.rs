@@ -1,6 +1,6 @@
 //! The networks that `--network` can join by name, with their protocols, bootstrap peers and modes.
 
-use std::collections::BTreeSet;
+use std::{collections::BTreeSet, path::PathBuf};
 
 use serde::Deserialize;
 
@@ -34,7 +34,9 @@ pub(super) struct NamedNetwork {
     pub(super) name: String,
     pub(super) protocol: String,
     pub(super) bootstrap: Vec<Multiaddr>,
-    pub(super) mode: ModeChoice,
+    /// The mode in which to join, if the network calls for one.
+    pub(super) mode: Option<ModeChoice>,
+    pub(super) swarm_key: Option<PathBuf>,
     /// Whether the peers are spread over the internet. If so, mDNS cannot find them, and few of them can dial this
     /// node.
     pub(super) is_public: bool,
@@ -49,7 +51,8 @@ impl From<BuiltInNetwork> for NamedNetwork {
             name: network.name,
             protocol: network.protocol,
             bootstrap: network.bootstrap,
-            mode: if network.is_local { ModeChoice::Server } else { ModeChoice::Client },
+            mode: (!network.is_local).then_some(ModeChoice::Client),
+            swarm_key: None,
             is_public: !network.is_local,
             records: if network.stores_ipfs_records { RecordRules::Ipfs } else { RecordRules::Signed },
             description: network.about,
@@ -65,12 +68,13 @@ impl NamedNetwork {
     }
 
     /// Creates a network that the user has defined in the configuration file.
-    pub(super) fn user_defined(name: String, protocol: String, bootstrap: Vec<Multiaddr>, mode: ModeChoice) -> Self {
+    pub(super) fn user_defined(name: String, protocol: String) -> Self {
         Self {
             name,
             protocol,
-            bootstrap,
-            mode,
+            bootstrap: Vec::new(),
+            mode: None,
+            swarm_key: None,
             is_public: false,
             records: RecordRules::Signed,
             description: "Defined in the configuration file".to_owned(),
@@ -79,7 +83,8 @@ impl NamedNetwork {
 
     /// Formats the network as one line, with its name padded to `name_width`.
     fn format_line(&self, name_width: usize) -> String {
-        let Self { name, protocol, description, mode, .. } = self;
+        let Self { name, protocol, description, .. } = self;
+        let mode = self.mode.unwrap_or(ModeChoice::Server);
         let mdns = if self.is_public { "off" } else { "on" };
         let bootstrap = match self.bootstrap_peer_count() {
             0 => String::new(),

@@ -329,11 +329,14 @@ impl Options {
     }
 
     /// Uses the swarm key that the configuration file has for the selected network, unless an option names another.
+    ///
+    /// With either key, a network that the file defines is private, even if it has the name of a public one.
     pub(super) fn inherit_swarm_key(&mut self, config: &ConfigFile) {
-        if self.swarm_key.is_none()
-            && let Some(network) = &self.resolved_network
-        {
-            self.swarm_key = config.swarm_key_path(&network.name);
+        let Some(network) = &mut self.resolved_network else { return };
+        if self.swarm_key.is_none() {
+            self.swarm_key.clone_from(&network.swarm_key);
+        } else if let Some(private) = config.own_network(&network.name) {
+            *network = private;
         }
     }
 
@@ -484,7 +487,7 @@ impl Options {
             },
             warnings: self.certificate_files.expiry_warning().into_iter().collect(),
             record_rules: network.as_ref().map_or(defaults.record_rules, |network| network.records),
-            mode: self.mode.or(network.as_ref().map(|network| network.mode)).unwrap_or(defaults.mode),
+            mode: self.mode.or(network.as_ref().and_then(|network| network.mode)).unwrap_or(defaults.mode),
             network_name: network.as_ref().map(|network| network.name.clone()),
             protocol: self.protocol.or(network.map(|network| network.protocol)).unwrap_or(defaults.protocol),
             mdns: !self.no_mdns && !is_public,

@@ -7,7 +7,11 @@ use crate::{
     app,
     cli::{Input, Task, parse},
 };
-use kadscope_engine::{command::ModeChoice, node, session};
+use kadscope_engine::{
+    command::ModeChoice,
+    node::{self, RecordRules},
+    session,
+};
 
 /// Which settings of the template to enable.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -210,6 +214,28 @@ fn user_network_replaces_built_in_network() {
     assert_eq!((network.protocol.as_str(), network.mode, network.peers.len()), ("/my/kad", ModeChoice::Server, 1));
     let Task::Print(list) = task("kadscope --network", config) else { panic!("only a list") };
     assert_eq!(list.matches("celestia ").count(), 1, "{list}");
+}
+
+#[test]
+fn redefined_public_network_keeps_what_the_file_does_not_set() {
+    let table = "[networks.ipfs]\nprotocol = '/ipfs/kad/1.0.0'\n";
+    let settings = |line: &str, rest: &str| {
+        let node = node_config(line, &format!("{table}{rest}"));
+        (node.mode, node.record_rules, node.peers.len())
+    };
+    let built_in_peers = node_config("kadscope --network ipfs", "").peers.len();
+    let bootstrap = "bootstrap = ['/ip4/10.0.0.1/tcp/1']\n";
+    let key = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/keys/swarm.key");
+
+    assert_eq!(settings("kadscope --network ipfs", bootstrap), (ModeChoice::Client, RecordRules::Ipfs, 1));
+    assert_eq!(
+        settings("kadscope --network ipfs", "mode = 'server'"),
+        (ModeChoice::Server, RecordRules::Ipfs, built_in_peers)
+    );
+    for rest in [format!("swarm-key = '{key}'"), format!("[node]\nnetwork = 'ipfs'\nswarm-key = '{key}'")] {
+        let line = if rest.starts_with("[node]") { "kadscope" } else { "kadscope --network ipfs" };
+        assert_eq!(settings(line, &rest), (ModeChoice::Server, RecordRules::Signed, 0), "{rest}");
+    }
 }
 
 #[test]
