@@ -499,6 +499,7 @@ impl Options {
             republish_interval: self.republish.unwrap_or(defaults.republish_interval).max(MIN_REPUBLISH_INTERVAL),
             max_records: self.max_records.map_or(defaults.max_records, |limit| limit as usize),
             is_reachable: !is_public,
+            is_public,
             policy: node::Policy { hands_over: !is_public, ..defaults.policy },
             ..defaults
         }

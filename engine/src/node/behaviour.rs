@@ -71,6 +71,7 @@ impl Behaviour {
         let identify = identify_config(&config.identity, config.policy.runs_upkeep.then(|| fastrand::u32(..)))
             .with_agent_version(agent::with_name(AGENT, config.name.as_deref()))
             .with_push_listen_addr_updates(true)
+            .with_hide_listen_addrs(config.is_public)
             .with_cache_size(0);
         Ok(Self {
             limits: build_connection_limits(config).into(),

@@ -53,6 +53,7 @@ impl fmt::Display for SlowAfter {
 
 /// The settings that a node is started with.
 #[derive(Clone, Debug)]
+#[expect(clippy::struct_excessive_bools, reason = "the flags are independent of each other")]
 pub struct Config {
     pub identity: Keypair,
     /// The addresses to listen on: IP addresses, or a memory port in a demo network.
@@ -94,6 +95,8 @@ pub struct Config {
     pub max_records: usize,
     /// Whether to announce the listen addresses as external addresses.
     pub is_reachable: bool,
+    /// Whether the peers are strangers on the internet, who must not learn this machine's private addresses.
+    pub is_public: bool,
     /// The records that other peers accept. This node refuses to publish any others.
     pub record_rules: RecordRules,
     /// The number of nodes in the demo network, or 0 if this is not a demo node.
@@ -147,6 +150,7 @@ impl Config {
             warnings: Vec::new(),
             max_records: DEFAULT_MAX_RECORDS,
             is_reachable: true,
+            is_public: false,
             record_rules: RecordRules::Signed,
             demo_node_count: 0,
             seed: None,
@@ -168,6 +172,11 @@ impl Config {
             named: self.named_peers().map(&contact).max(),
             network: self.network_peers.iter().map(&contact).max(),
         }
+    }
+
+    /// Returns whether the chosen mode makes the node a server.
+    pub(super) fn is_server(&self) -> bool {
+        self.mode == ModeChoice::Server || (self.mode == ModeChoice::Auto && !self.external.is_empty())
     }
 
     /// Returns the entries of `peers` that come from the user.

@@ -4,6 +4,7 @@
 use std::{fs, path::Path};
 
 use libp2p::identity::Keypair;
+use serde_json::{Value, json};
 
 use super::net::Lan;
 use crate::common::child::Process;
@@ -73,5 +74,30 @@ impl BootstrapPeer {
         let process = Process::start(&mut command);
         process.wait_for(r#""event":"listening""#);
         Self { id, _process: process }
+    }
+}
+
+#[test]
+fn public_network_is_told_no_private_address() {
+    let Some(lan) = Lan::new(&["5.1.0.1/8", "5.2.0.1/8"].map(String::from)) else { return };
+    lan.run_ip(2, &["addr", "add", "192.168.1.2/24", "dev", "lan"]);
+    let observer = lan.start(1, &["run", "--no-mdns", "--json", "--listen", "/ip4/5.1.0.1/tcp/4001", "-"]);
+    observer.wait_for(r#""event":"listening""#);
+
+    for (options, expected) in [
+        (&[][..], &[][..]),
+        (&["--external", "10.1.1.1:4001"], &["/ip4/10.1.1.1/tcp/4001"]),
+        (&["--mode", "server"], &["/ip4/5.2.0.1/tcp/4001"]),
+    ] {
+        let join = ["run", "--network", "ipfs", "--ready", "0", "--bootstrap", "5.1.0.1:9"];
+        let mut node =
+            lan.start(2, &[&join[..], &["--listen", "/ip4/0.0.0.0/tcp/4001", "--json", "-"], options].concat());
+        node.wait_for_all(&["/ip4/5.2.0.1/tcp/4001", "/ip4/192.168.1.2/tcp/4001"]);
+        node.send_line("dial 5.1.0.1:4001");
+
+        let told: Value = serde_json::from_str(&observer.wait_for(r#""event":"identified""#)).expect("a JSON line");
+        assert_eq!(told["addresses"], json!(expected), "{options:?}");
+        drop(node);
+        observer.wait_for(r#""event":"disconnected""#);
     }
 }

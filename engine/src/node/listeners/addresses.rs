@@ -5,7 +5,7 @@ use std::net::IpAddr;
 use super::to_wildcard;
 use crate::{
     command::ModeChoice,
-    dht::{Multiaddr, NodeEvent, Way, strip_peer_id},
+    dht::{AddressScope, Multiaddr, NodeEvent, Way, strip_peer_id},
     node::{Config, context::Context, host::interfaces, transport},
 };
 
@@ -23,7 +23,8 @@ pub(in crate::node) fn report_expired_addresses(ctx: &mut Context, addresses: Ve
     }
 }
 
-/// Updates the swarm's external addresses, which are the only ones that `ADD_PROVIDER` requests carry.
+/// Updates the swarm's external addresses, which are the only ones that `ADD_PROVIDER` requests carry. On a public
+/// network, identify also tells no others.
 ///
 /// Link-local listen addresses are never included, and loopback addresses only if no other address can be dialed
 /// from another machine. In auto mode, only the addresses specified by the user are included, because the node
@@ -39,7 +40,9 @@ pub(in crate::node) fn update_external_addresses(ctx: &mut Context) -> bool {
     if has_routable_address {
         wanted.retain(|address| !transport::is_loopback(address));
     }
-    if !ctx.config.is_reachable || ctx.config.mode == ModeChoice::Auto {
+    if ctx.config.is_public && ctx.config.is_server() {
+        wanted.retain(|address| AddressScope::from_address(address) == Some(AddressScope::Public));
+    } else if !ctx.config.is_reachable || ctx.config.mode == ModeChoice::Auto {
         wanted.clear();
     }
     wanted.extend(ctx.config.external.iter().cloned());
