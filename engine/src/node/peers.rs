@@ -176,6 +176,7 @@ impl Peers {
         if is_first {
             let direction = if endpoint.is_dialer() { Direction::Out } else { Direction::In };
             self.connected.insert(peer, ConnectedPeer::new(direction, address.clone()));
+            ctx.kad().store_mut().on_peer_connected(peer);
             ctx.report_statistic(|| Statistic::Connections(self.connected.len()));
             if !transport::is_memory(&address) {
                 ctx.report_statistic(|| Statistic::PeerConnected { peer, address: address.clone() });
@@ -212,6 +213,7 @@ impl Peers {
     fn on_peer_disconnected(&mut self, ctx: &mut Context, routing: &mut Routing, peer: PeerId, failure: Failure) {
         self.pending_dials.finish_connected(ctx, routing, peer);
         let connected = self.connected.remove(&peer);
+        ctx.kad().store_mut().on_peer_disconnected(&peer);
         ctx.report_statistic(|| Statistic::Connections(self.connected.len()));
         if connected.as_ref().is_some_and(|connected| !transport::is_memory(&connected.address)) {
             ctx.report_statistic(|| Statistic::PeerDisconnected(peer));
@@ -219,7 +221,11 @@ impl Peers {
 
         let was_kept = release_peer(ctx, peer);
         if let Some(connected) = connected {
-            if connected.has_left(&failure) && !self.is_named(ctx, peer) && !self.redials.is_bootstrap(peer) {
+            let has_left = connected.has_left(&failure);
+            if has_left {
+                ctx.kad().store_mut().on_peer_gone(peer);
+            }
+            if has_left && !self.is_named(ctx, peer) && !self.redials.is_bootstrap(peer) {
                 self.redials.forget(peer);
             } else if was_kept {
                 self.redial_kept_peer(ctx, peer, &connected, &failure);

@@ -6,6 +6,7 @@
 mod capacity;
 mod expiry;
 mod held;
+mod providers;
 mod tombstones;
 mod versions;
 
@@ -38,6 +39,7 @@ use crate::{
     event::{RecordKind, RecordName},
     time_of_day,
 };
+use providers::Presence;
 use tombstones::Tombstones;
 
 /// The shortest TTL with which a value is worth sending. kad rounds it down to whole seconds.
@@ -108,6 +110,8 @@ pub(super) struct Store {
     own_values: HashSet<RecordKey>,
     /// All keys that have provider records. `MemoryStore` can only list the keys that this node provides.
     provider_keys: HashSet<RecordKey>,
+    /// This is `None` if no provider ever gives way to another, as in kad.
+    presence: Option<Box<Presence>>,
     /// No record expires before this time.
     next_expiry: Option<Instant>,
     /// The events that have not been taken yet.
@@ -153,6 +157,7 @@ impl Store {
             value_infos: HashMap::new(),
             own_values: HashSet::new(),
             provider_keys: HashSet::new(),
+            presence: (config.policy.extends_kad && !config.is_public).then(Box::default),
             next_expiry: None,
             events: Vec::new(),
             requester: None,
@@ -447,7 +452,7 @@ impl RecordStore for Store {
 
     fn add_provider(&mut self, record: ProviderRecord) -> Result<()> {
         let key = record.key.clone();
-        if !self.has_room_for_provider(&key, &record.provider) {
+        if !self.make_room_for_provider(&key, &record.provider) {
             self.record_rejection(RecordKind::Provider, &key, Failure::TooManyProviders);
             // `MemoryStore` does not treat this as an error either.
             return Ok(());

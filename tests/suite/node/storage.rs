@@ -2,6 +2,7 @@
 
 mod churn;
 mod data_dir;
+mod providers;
 mod restarts;
 mod unsent;
 pub(super) mod upkeep;

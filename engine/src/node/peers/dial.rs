@@ -164,6 +164,7 @@ impl Peers {
             && !ctx.swarm.is_connected(&peer)
         {
             if failure.was_tried() {
+                ctx.kad().store_mut().on_peer_gone(peer);
                 ctx.report_statistic(|| Statistic::DialFailed { peer, failure: failure.clone() });
             }
             ctx.emit(NodeEvent::DialFailed { peer, failure: failure.clone() });

@@ -60,13 +60,4 @@ impl Store {
         };
         if count < self.max_records { Ok(()) } else { Err(error) }
     }
-
-    /// Returns whether `peer` can be stored as a provider of `key`. This node and existing providers always can.
-    pub(super) fn has_room_for_provider(&self, key: &RecordKey, peer: &PeerId) -> bool {
-        let providers = self.memory.providers(key);
-        let remote_count = providers.iter().filter(|record| record.provider != self.me).count();
-        *peer == self.me
-            || remote_count < self.max_remote_providers
-            || providers.iter().any(|record| record.provider == *peer)
-    }
 }

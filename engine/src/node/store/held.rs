@@ -127,7 +127,7 @@ impl Store {
                 self.events.push(NodeEvent::RecordStored(Box::new(stored)));
             }
             HeldContents::Provider(SavedPeer { peer, addresses }) => {
-                if remaining.is_zero() || peer == self.me || !self.has_room_for_provider(&key, &peer) {
+                if remaining.is_zero() || peer == self.me || !self.make_room_for_provider(&key, &peer) {
                     return Ok(());
                 }
                 let record = ProviderRecord { key: key.clone(), provider: peer, expires, addresses };
