@@ -227,8 +227,8 @@ struct Run {
     /// Time limit for each command [default: 2m]
     #[arg(long, value_name = "DUR", value_parser = parse_duration)]
     timeout: Option<Duration>,
-    /// Wait up to DUR for a --peer, or else for any DHT server, before starting [default: 10s with mDNS, --peer,
-    /// --network or peers saved by --data, otherwise 0; 3s for a --peer once another server is found]
+    /// Wait up to DUR for a --peer, or else for any DHT server, before starting [default: 10s, but 0 with
+    /// --no-mdns and no peer to dial; 3s for a --peer once another server is found]
     #[arg(long, value_name = "DUR", value_parser = parse_duration_or_zero)]
     ready: Option<Duration>,
     #[command(flatten)]
@@ -328,6 +328,7 @@ where
     arguments.options.load_certificates()?;
     arguments.check_conflicts()?;
     arguments.options.load_swarm_key()?;
+    arguments.apply_negated_mdns_flags();
     if let Some(message) = arguments.find_log_conflict(default_config) {
         return Err(Arguments::command().error(ErrorKind::ArgumentConflict, message));
     }
@@ -477,6 +478,14 @@ impl Arguments {
             Some(Subcommands::Inspect(_)) => Some(SectionName::Inspect),
             _ => None,
         }
+    }
+
+    /// Other flags are off by default, so that `=false` only has to override the configuration file. These two choose
+    /// the opposite. Where mDNS is never on, `--no-mdns=false` is no conflict.
+    fn apply_negated_mdns_flags(&mut self) {
+        let has_arg = |expected: &str| !self.demo.is_requested && self.raw_args.iter().any(|arg| arg == expected);
+        self.options.mdns |= has_arg("--no-mdns=false");
+        self.options.no_mdns |= has_arg("--mdns=false");
     }
 
     /// Checks that `--theme` names a built-in theme or one from the configuration file.

@@ -7,7 +7,7 @@ use futures::FutureExt as _;
 use kadscope_engine::{
     dht::{LISTEN_TIMEOUT, Via},
     format::{escape, format_exact_duration},
-    node::{self, Contact, JoinProgress, JoinSink},
+    node::{self, Contact, JoinProgress, JoinSink, MdnsChoice},
     session::{Config, Hub, ObservedState, StateReceiver},
     state::{DemoNetwork, Peer, PeerStatus, State},
 };
@@ -53,7 +53,7 @@ impl Readiness {
         Self {
             limit,
             join_rx: Some(watch_join(node)),
-            expects_late_peer: limit.is_explicit || node.mdns,
+            expects_late_peer: limit.is_explicit || node.mdns != MdnsChoice::Off,
             has_saved_peers: node.has_saved_peers(),
         }
     }

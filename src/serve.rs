@@ -66,6 +66,7 @@ pub async fn run(config: Config) -> Result<Signal, Error> {
     let mut stop_signal = pin!(stop_signal);
 
     let socket = socket_path.as_deref().map(bind_socket).transpose()?;
+    let mdns_off_reason = session.mdns().off_reason();
     let (session, ()) = lifecycle::start_session(session, record.as_ref(), |_| Ok(()))?;
     let Session { mut task, observed, demo, commands } = session;
     let hub = commands.hub.clone();
@@ -77,6 +78,9 @@ pub async fn run(config: Config) -> Result<Signal, Error> {
 
     stderr::enable_log_format();
     stderr::log("✓", &format!("peer ID {}", observed.read(|state| state.session.peer)));
+    if let Some(reason) = mdns_off_reason {
+        stderr::log("✓", &reason.to_string());
+    }
     if time_of_day::is_zone_unknown() {
         stderr::print_message(
             "times are in UTC because the local time zone is unknown; install tzdata and set TZ to use local time",

@@ -82,8 +82,16 @@ impl Config {
         matches!(self, Self::Node(node) if !node.peers.is_empty() || node.has_saved_peers())
     }
 
+    /// Returns whether a single node uses mDNS. Nothing waits for the mDNS of a demo network.
+    pub fn mdns(&self) -> node::MdnsChoice {
+        match self {
+            Self::Node(node) => node.mdns,
+            Self::Demo(_) => node::MdnsChoice::Off,
+        }
+    }
+
     pub fn has_only_mdns(&self) -> bool {
-        matches!(self, Self::Node(node) if node.mdns) && !self.has_initial_peers()
+        self.mdns().is_on() && !self.has_initial_peers()
     }
 
     /// Returns the peer ID of the demo node with this name, even before it starts.

@@ -41,7 +41,7 @@ use std::{hash::Hash, net::IpAddr, num::NonZeroUsize, time::SystemTime};
 
 use crate::{
     dht::{IdSpace, KEY_BITS, Multiaddr, PeerId, Position, QueryId, SessionInfo, Timestamp},
-    event::{AddressCheck, Quorum},
+    event::{AddressCheck, MdnsOffReason, Quorum},
 };
 use crawl::CrawlHistory;
 pub use history::HistoryStart;
@@ -121,6 +121,7 @@ pub struct State {
     /// The routing tables that other peers reported.
     pub remote_tables: RemoteTables,
     pub mdns: MdnsState,
+    pub mdns_off_reason: Option<MdnsOffReason>,
     pub notices: Notices,
     /// The keys that are offered for completion.
     pub known_keys: RecentKeys,
@@ -177,6 +178,7 @@ impl State {
             newcomer_check_by: None,
             remote_tables: RemoteTables::default(),
             mdns: MdnsState::default(),
+            mdns_off_reason: None,
             notices: Notices::default(),
             known_keys: RecentKeys::default(),
             typed_keys: TypedKeys::default(),

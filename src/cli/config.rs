@@ -45,7 +45,9 @@ const EXCLUDED_OPTIONS: [&str; 10] =
     ["help", "version", "lang", "config", "theme", "ascii", "present", "script", "ids", "bits"];
 
 /// The options that describe a network. `--network` on the command line overrides all of them.
-const NETWORK_OPTIONS: [&str; 6] = ["network", "protocol", "bootstrap", "mode", "peer", "swarm-key"];
+const NETWORK_OPTIONS: [&str; 7] = ["network", "protocol", "bootstrap", "mode", "peer", "swarm-key", "mdns"];
+
+const MDNS_OPTIONS: [&str; 2] = ["mdns", "no-mdns"];
 
 /// The options whose values are paths. In other options, a path follows an `@`.
 const PATH_OPTIONS: [&str; 6] = ["certificate", "data", "identity", "log", "record", "swarm-key"];
@@ -500,7 +502,9 @@ fn is_overridden(name: &str, args: &[OsString]) -> bool {
     // The configured alpha could exceed a k from the command line.
     let is_overridden_by_k = name == "alpha" && has_option(args, "k");
     let is_overridden_by_network = NETWORK_OPTIONS.contains(&name) && has_option(args, "network");
-    has_option(args, name) || is_overridden_by_k || is_overridden_by_network
+    let is_overridden_by_opposite =
+        MDNS_OPTIONS.contains(&name) && MDNS_OPTIONS.iter().any(|option| has_option(args, option));
+    has_option(args, name) || is_overridden_by_opposite || is_overridden_by_k || is_overridden_by_network
 }
 
 /// Converts a setting to the equivalent command-line arguments.
@@ -508,6 +512,7 @@ fn setting_to_args(name: &str, value: &Value) -> Vec<OsString> {
     let option_with_value = |value| OsString::from(format!("--{name}={}", format_scalar(value)));
     match value {
         Value::Boolean(true) => vec![format!("--{name}").into()],
+        Value::Boolean(false) if name == "mdns" => vec!["--no-mdns".into()],
         Value::Boolean(false) => Vec::new(),
         Value::Array(items) => items.iter().map(option_with_value).collect(),
         value if name == NODES_SETTING => vec![format_scalar(value).into()],
@@ -571,11 +576,6 @@ fn describe_unknown_setting(name: &str, section: SectionName, options: &[Arg]) -
     }
 
     let mut known_names: Vec<&str> = options.iter().filter_map(Arg::get_long).collect();
-    let negated = format!("no-{name}");
-    if known_names.contains(&negated.as_str()) {
-        return format!("{name} is enabled by default; to disable it, set {negated} = true");
-    }
-
     if section == SectionName::Demo {
         known_names.push(NODES_SETTING);
     } else if name == NODES_SETTING || SectionName::Demo.options().iter().any(|option| option.get_long() == Some(name))

@@ -85,7 +85,8 @@ impl NamedNetwork {
     fn format_line(&self, name_width: usize) -> String {
         let Self { name, protocol, description, .. } = self;
         let mode = self.mode.unwrap_or(ModeChoice::Server);
-        let mdns = if self.is_public { "off" } else { "on" };
+        let has_mdns = !self.is_public && (self.bootstrap.is_empty() || self.swarm_key.is_some());
+        let mdns = if has_mdns { "on" } else { "off" };
         let bootstrap = match self.bootstrap_peer_count() {
             0 => String::new(),
             count => format!(", {}", pluralize(count, "bootstrap peer")),

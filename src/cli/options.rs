@@ -32,10 +32,10 @@ use kadscope_engine::{
     command::ModeChoice,
     data::{DataDir, LockOwner},
     demo::{self, ChosenIds, IdsError},
-    dht::{MAX_K, Multiaddr, agent},
-    event::Warning,
+    dht::{AddressScope, MAX_K, Multiaddr, agent},
+    event::{MdnsOffReason, Warning},
     format::{escape_unsafe_chars, find_similar},
-    node::{self, SlowAfter, lan_address},
+    node::{self, MdnsChoice, SlowAfter, lan_address},
     session,
 };
 
@@ -122,7 +122,11 @@ pub(super) struct Options {
     #[arg(long, value_parser = PossibleValuesParser::new(MODES).try_map(|word| word.parse::<ModeChoice>()))]
     #[arg(help_heading = help::NETWORK)]
     pub(super) mode: Option<ModeChoice>,
-    /// Disable mDNS peer discovery on the local network
+    /// Discover peers on the local network with mDNS, even with --peer, which merges the two networks. In a demo, this
+    /// requires --tcp [default: on, unless the node has named peers or listens only on loopback]
+    #[arg(long, overrides_with = "no_mdns", help_heading = help::NETWORK)]
+    pub(super) mdns: bool,
+    /// Disable mDNS
     #[arg(long, help_heading = help::NETWORK)]
     pub(super) no_mdns: bool,
     /// Name that other kadscope nodes show beside this node's ID, up to 16 characters
@@ -212,9 +216,6 @@ pub(super) struct DemoOptions {
     #[arg(help_heading = help::DEMO_NETWORK)]
     #[expect(clippy::option_option, reason = "the option may be passed without a value")]
     pub(super) tcp: Option<Option<IpAddr>>,
-    /// Advertise this node over mDNS so that other peers can find the network (requires --tcp)
-    #[arg(long, requires = "tcp", help_heading = help::DEMO_NETWORK)]
-    pub(super) mdns: bool,
     /// Whether the command starts a demo network.
     #[arg(skip)]
     pub(super) is_requested: bool,
@@ -234,7 +235,7 @@ impl DemoOptions {
         Self { seed: self.seed.or(Some(PAGE_SEED)), ..self.for_watching() }
     }
 
-    /// Returns whether any option is set. `--mdns` and `--bits` need no check, because they require others.
+    /// Returns whether any option is set. `--bits` needs no check, because it requires `--ids`.
     pub(super) fn is_any_set(&self) -> bool {
         self.ids.is_some()
             || self.seed.is_some()
@@ -262,7 +263,6 @@ impl DemoOptions {
             join: overrides.join || self.join,
             plain: overrides.plain || self.plain,
             tcp: overrides.tcp.or(self.tcp),
-            mdns: overrides.mdns || self.mdns,
             is_requested: overrides.is_requested || self.is_requested,
             nodes: if overrides.ids.is_some() { overrides.nodes } else { overrides.nodes.or(self.nodes) },
             ..self
@@ -284,7 +284,8 @@ impl Options {
             network: overrides.network.or(self.network),
             protocol: overrides.protocol.or(self.protocol),
             mode: overrides.mode.or(self.mode),
-            no_mdns: overrides.no_mdns || self.no_mdns,
+            mdns: overrides.mdns || (self.mdns && !overrides.no_mdns),
+            no_mdns: overrides.no_mdns || (self.no_mdns && !overrides.mdns),
             name: overrides.name.or(self.name),
             identity: overrides.identity.or(self.identity),
             data: overrides.data.or(self.data),
@@ -318,7 +319,7 @@ impl Options {
         let has_addresses = !self.listen.is_empty() || !self.peer.is_empty() || !self.bootstrap.is_empty();
         let has_network = self.network.is_some() || self.protocol.is_some() || self.swarm_key.is_some();
         let has_identity = self.identity.is_some() || self.data.is_some();
-        has_addresses || has_network || has_identity || self.no_mdns
+        has_addresses || has_network || has_identity || self.mdns || self.no_mdns
     }
 
     /// Loads the files that `--certificate` names, if any.
@@ -399,7 +400,7 @@ impl Options {
         session::Config::Node(node::Config {
             listen,
             mode: ModeChoice::Client,
-            mdns: false,
+            mdns: MdnsChoice::Off,
             is_reachable: false,
             policy: node::Policy { idle_timeout: INSPECT_IDLE_TIMEOUT, hands_over: false, ..node::Policy::REGULAR },
             ..self.into_node_config(Keypair::generate_ed25519())
@@ -429,7 +430,7 @@ impl Options {
         let listen = self.listen.clone();
         let node = node::Config {
             listen,
-            mdns: options.mdns,
+            mdns: if self.mdns { MdnsChoice::On } else { MdnsChoice::Off },
             seed: options.seed,
             demo_node_count: node_count,
             // A demo network teaches how libp2p itself behaves.
@@ -452,11 +453,39 @@ impl Options {
         Ok(session::Config::Demo(config))
     }
 
+    pub(super) fn is_public(&self) -> bool {
+        self.resolved_network.as_ref().is_some_and(|network| network.is_public)
+    }
+
+    fn has_named_peers(&self) -> bool {
+        let has_bootstrap_list = self.resolved_network.as_ref().is_some_and(|network| !network.bootstrap.is_empty());
+        !self.peer.is_empty() || !self.bootstrap.is_empty() || has_bootstrap_list
+    }
+
+    /// A node joins the network that the user names, or else the local one. With both, it would give the values of each
+    /// to the other.
+    fn choose_mdns(&self) -> MdnsChoice {
+        let is_loopback = |address| AddressScope::from_address(address) == Some(AddressScope::Machine);
+        if self.no_mdns || self.is_public() {
+            MdnsChoice::Off
+        } else if self.mdns || self.swarm_key.is_some() {
+            // A swarm key keeps strangers out.
+            MdnsChoice::On
+        } else if self.has_named_peers() {
+            MdnsChoice::OffByDefault(MdnsOffReason::NamedPeers)
+        } else if !self.listen.is_empty() && self.listen.iter().all(is_loopback) {
+            MdnsChoice::OffByDefault(MdnsOffReason::Loopback)
+        } else {
+            MdnsChoice::OnByDefault
+        }
+    }
+
     fn into_node_config(self, identity: Keypair) -> node::Config {
         let k = self.k_or_default();
+        let mdns = self.choose_mdns();
+        let is_public = self.is_public();
         let defaults = node::Config::new(identity);
         let network = self.resolved_network;
-        let is_public = network.as_ref().is_some_and(|network| network.is_public);
         // With disjoint paths, alpha is also the number of paths.
         let default_alpha = if is_public && !self.disjoint_paths { PUBLIC_ALPHA } else { defaults.alpha };
 
@@ -490,7 +519,7 @@ impl Options {
             mode: self.mode.or(network.as_ref().and_then(|network| network.mode)).unwrap_or(defaults.mode),
             network_name: network.as_ref().map(|network| network.name.clone()),
             protocol: self.protocol.or(network.map(|network| network.protocol)).unwrap_or(defaults.protocol),
-            mdns: !self.no_mdns && !is_public,
+            mdns,
             k,
             alpha: self.alpha.unwrap_or(default_alpha.min(k)),
             disjoint_paths: self.disjoint_paths,

@@ -25,6 +25,7 @@ use crate::{
 };
 use kadscope_engine::{
     data::LockOwner,
+    node::MdnsChoice,
     session::{self, RecordingOptions},
 };
 
@@ -151,10 +152,10 @@ impl SessionPlan {
 
         let is_piped = matches!(front_end, FrontEnd::Headless { script: ScriptSource::Piped, .. });
         let waits_for_discovery = can_find_peers && !is_piped;
-        let default_ready = if is_piped && session.has_only_mdns() {
-            headless::MDNS_READY_TIMEOUT
-        } else if session.has_initial_peers() || waits_for_discovery {
+        let default_ready = if session.has_initial_peers() || waits_for_discovery {
             DEFAULT_READY_TIMEOUT
+        } else if is_piped && session.mdns() != MdnsChoice::Off {
+            headless::MDNS_READY_TIMEOUT
         } else {
             Duration::ZERO
         };

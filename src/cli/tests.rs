@@ -143,7 +143,10 @@ fn default_is_server_with_mdns_on_any_port() {
     let (ipv4, ipv6) = node.listen.split_at(2);
     assert_eq!(ipv4, parse_static_addresses(&DEFAULT_LISTEN_IPV4));
     assert!(ipv6.is_empty() || ipv6 == parse_static_addresses(&DEFAULT_LISTEN_IPV6), "{ipv6:?}");
-    assert_eq!((node.k, node.alpha, node.mode, node.mdns, node.demo_node_count), (20, 3, ModeChoice::Server, true, 0));
+    assert_eq!(
+        (node.k, node.alpha, node.mode, node.mdns.is_on(), node.demo_node_count),
+        (20, 3, ModeChoice::Server, true, 0)
+    );
     assert_eq!(node.protocol, PROTOCOL);
 }
 
@@ -153,7 +156,7 @@ fn demo_has_200_nodes_and_opens_no_port() {
     assert_eq!((demo.node_count, demo.node.demo_node_count), (200, 200));
     assert_eq!(demo.node.listen, []);
     assert!(!demo.has_user_seed);
-    assert!(!demo.node.mdns);
+    assert!(!demo.node.mdns.is_on());
     assert_eq!(demo.node.policy, node::Policy::DEMO);
     assert_eq!(node_config("kadscope demo 300 --plain").policy, node::Policy::PLAIN_DEMO);
     assert_eq!(node_config("kadscope").policy, node::Policy::REGULAR);
@@ -233,8 +236,8 @@ fn options_work_before_and_after_demo() {
 #[test]
 fn demo_that_listens_accepts_outside_peers() {
     let demo = demo_config("kadscope demo 30 --tcp=127.0.0.1 --mdns");
-    assert_eq!((demo.node_count, demo.tcp_ip, demo.node.mdns), (30, Some([127, 0, 0, 1].into()), true));
-    assert!(!node_config("kadscope demo --tcp=127.0.0.1").mdns, "mDNS is off unless enabled");
+    assert_eq!((demo.node_count, demo.tcp_ip, demo.node.mdns.is_on()), (30, Some([127, 0, 0, 1].into()), true));
+    assert!(!node_config("kadscope demo --tcp=127.0.0.1").mdns.is_on(), "mDNS is off unless enabled");
     let with_peer = node_config("kadscope demo --peer /ip4/127.0.0.1/tcp/4001 --listen /ip4/127.0.0.1/tcp/0");
     assert_eq!((with_peer.peers.len(), with_peer.listen.len()), (1, 1));
     assert_eq!(node_config("kadscope demo --peer /memory/7").peers.len(), 1);
@@ -243,7 +246,7 @@ fn demo_that_listens_accepts_outside_peers() {
 #[test]
 fn ipfs_defaults_to_client_without_mdns() {
     let ipfs = node_config("kadscope --network ipfs");
-    assert_eq!((ipfs.mode, ipfs.mdns, ipfs.protocol.as_str()), (ModeChoice::Client, false, PROTOCOL));
+    assert_eq!((ipfs.mode, ipfs.mdns.is_on(), ipfs.protocol.as_str()), (ModeChoice::Client, false, PROTOCOL));
     assert_eq!(ipfs.record_rules, RecordRules::Ipfs);
     assert!(!ipfs.is_reachable);
     assert_eq!(node_config("kadscope --network ipfs --mode server").mode, ModeChoice::Server);
@@ -291,7 +294,7 @@ fn peers_from_file_are_added() {
 #[test]
 fn ipfs_lan_uses_mdns() {
     let lan = node_config("kadscope --network ipfs-lan");
-    assert_eq!((lan.mode, lan.mdns, lan.protocol.as_str()), (ModeChoice::Server, true, "/ipfs/lan/kad/1.0.0"));
+    assert_eq!((lan.mode, lan.mdns.is_on(), lan.protocol.as_str()), (ModeChoice::Server, true, "/ipfs/lan/kad/1.0.0"));
     assert_eq!(lan.peers, []);
     assert_eq!(lan.record_rules, RecordRules::Ipfs);
     assert!(lan.is_reachable);
@@ -326,7 +329,7 @@ fn public_networks_are_joined_as_client_without_mdns() {
         for line in [format!("kadscope --network {name}"), format!("kadscope inspect --network {name}")] {
             let node = node_config(&line);
             assert_eq!((node.protocol.as_str(), node.peers.len()), (protocol, peers), "{line}");
-            assert_eq!((node.mode, node.mdns, node.is_reachable), (ModeChoice::Client, false, false), "{line}");
+            assert_eq!((node.mode, node.mdns.is_on(), node.is_reachable), (ModeChoice::Client, false, false), "{line}");
             let is_celestia = protocol.starts_with("/celestia/");
             let rules = if is_celestia { RecordRules::Ipfs } else { RecordRules::Signed };
             assert_eq!(node.record_rules, rules, "{line}");
@@ -337,7 +340,7 @@ fn public_networks_are_joined_as_client_without_mdns() {
 #[test]
 fn inspect_is_client_without_port() {
     let node = node_config("kadscope --protocol /x/kad inspect /ip4/10.0.0.1/tcp/1 /ip4/10.0.0.2/tcp/1 --k 4");
-    assert_eq!((node.mode, node.mdns, node.is_reachable, node.k), (ModeChoice::Client, false, false, 4));
+    assert_eq!((node.mode, node.mdns.is_on(), node.is_reachable, node.k), (ModeChoice::Client, false, false, 4));
     assert_eq!((node.listen.len(), node.peers.len(), node.protocol.as_str()), (0, 2, "/x/kad"));
 }
 

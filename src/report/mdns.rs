@@ -85,12 +85,15 @@ pub fn describe_announcement(announcement: &ReceivedAnnouncement, now: Timestamp
 
 /// Says how to get mDNS in this kind of session.
 pub(crate) fn off_message(state: &State, demo: &DemoNetwork) -> String {
+    if let Some(reason) = state.mdns_off_reason {
+        return format!("{reason}.");
+    }
     let advice = if demo.exists() {
         "start the demo with --tcp --mdns"
     } else if state.session.program.is_some() {
         "start a node with `kadscope`. This program does not report its own mDNS"
     } else {
-        "start a regular node with `kadscope`. It is off with `inspect`, on a public --network, and with --no-mdns, \
+        "start a regular node with --mdns. It is off with `inspect`, on a public --network, and with --no-mdns, \
          which the configuration file can also set"
     };
     format!("mDNS is off: to enable it, {advice}.")

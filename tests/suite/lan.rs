@@ -25,6 +25,7 @@ mod named_peers;
 mod names;
 pub(crate) mod net;
 mod offline;
+mod one_network;
 mod peer_life;
 mod private_network;
 mod router;

@@ -13,6 +13,24 @@ use crate::dht::{
 /// How long a peer is still reported after its announcement expired.
 pub const MDNS_GRACE_PERIOD: Duration = Duration::from_secs(60);
 
+/// Why a node does not use mDNS, although the user has not turned it off.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum MdnsOffReason {
+    NamedPeers,
+    Loopback,
+}
+
+impl fmt::Display for MdnsOffReason {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let (cause, remedy) = match self {
+            Self::NamedPeers => ("you have named peers", "To merge their network with the local one, add --mdns"),
+            Self::Loopback => ("this node listens only on loopback", "To join the local network, add --mdns"),
+        };
+        write!(f, "mDNS is off because {cause}. {remedy}")
+    }
+}
+
 /// The mDNS activity since the previous report.
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize, Default)]
 pub struct MdnsReport {

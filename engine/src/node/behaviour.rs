@@ -66,7 +66,7 @@ impl Behaviour {
     pub(super) fn new(config: &Config, resolved: ResolvedDials) -> io::Result<Self> {
         let me = config.identity.public().to_peer_id();
         let mdns_config = mdns::Config { query_interval: draw_mdns_query_interval(), ..mdns::Config::default() };
-        let mdns = config.mdns.then(|| mdns::tokio::Behaviour::new(mdns_config, me)).transpose()?;
+        let mdns = config.mdns.is_on().then(|| mdns::tokio::Behaviour::new(mdns_config, me)).transpose()?;
         // The cache is disabled because it would store loopback addresses of remote peers, which would then be dialed.
         let identify = identify_config(&config.identity, config.policy.runs_upkeep.then(|| fastrand::u32(..)))
             .with_agent_version(agent::with_name(AGENT, config.name.as_deref()))

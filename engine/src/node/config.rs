@@ -16,7 +16,7 @@ use crate::{
         ALPHA, MAX_K, Mode, NodeEvent, PROTOCOL, PeerId, RECORD_TTL, REPLICATION_INTERVAL, REPROVIDE_INTERVAL,
         REPUBLISH, SessionInfo,
     },
-    event::{Event, Warning},
+    event::{Event, MdnsOffReason, Warning},
 };
 
 /// Which records the nodes of a network accept.
@@ -51,9 +51,30 @@ impl fmt::Display for SlowAfter {
     }
 }
 
+/// Whether a node discovers peers on the local network with mDNS, and whether that was the user's choice.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum MdnsChoice {
+    On,
+    OnByDefault,
+    OffByDefault(MdnsOffReason),
+    Off,
+}
+
+impl MdnsChoice {
+    pub fn is_on(self) -> bool {
+        matches!(self, Self::On | Self::OnByDefault)
+    }
+
+    pub fn off_reason(self) -> Option<MdnsOffReason> {
+        match self {
+            Self::OffByDefault(reason) => Some(reason),
+            Self::On | Self::OnByDefault | Self::Off => None,
+        }
+    }
+}
+
 /// The settings that a node is started with.
 #[derive(Clone, Debug)]
-#[expect(clippy::struct_excessive_bools, reason = "the flags are independent of each other")]
 pub struct Config {
     pub identity: Keypair,
     /// The addresses to listen on: IP addresses, or a memory port in a demo network.
@@ -73,8 +94,7 @@ pub struct Config {
     /// The name of the Kademlia protocol.
     pub protocol: String,
     pub mode: ModeChoice,
-    /// Whether to discover peers on the local network with mDNS.
-    pub mdns: bool,
+    pub mdns: MdnsChoice,
     /// The bucket size and replication factor, from 1 to 20.
     pub k: usize,
     /// The maximum number of concurrent requests per lookup. Must be at least 1.
@@ -139,7 +159,7 @@ impl Config {
             name: None,
             protocol: PROTOCOL.to_owned(),
             mode: ModeChoice::Server,
-            mdns: false,
+            mdns: MdnsChoice::Off,
             k: MAX_K,
             alpha: ALPHA,
             disjoint_paths: false,
@@ -190,7 +210,7 @@ impl Config {
         transport::is_memory_only(&self.listen)
             && self.peers.iter().all(transport::is_memory)
             && self.external.iter().all(transport::is_memory)
-            && !self.mdns
+            && !self.mdns.is_on()
     }
 
     /// Returns the settings that saved peers and records must have been saved under.
@@ -224,7 +244,8 @@ impl Config {
         let external = (!self.external.is_empty())
             .then(|| NodeEvent::ExternalAddresses { addresses: self.external.clone() }.into());
         let rules = (self.record_rules == RecordRules::Ipfs).then_some(Event::SignedValuesOnly);
-        [swarm_key, name, external, rules].into_iter().flatten().collect()
+        let mdns = self.mdns.off_reason().map(|reason| Event::MdnsOff { reason });
+        [swarm_key, name, external, rules, mdns].into_iter().flatten().collect()
     }
 
     /// Returns the session information that the node emits at startup.
@@ -236,7 +257,7 @@ impl Config {
             alpha: self.alpha,
             mode: if self.mode == ModeChoice::Server { Mode::Server } else { Mode::Client },
             nodes: self.demo_node_count,
-            mdns: self.mdns,
+            mdns: self.mdns.is_on(),
             disjoint_paths: self.disjoint_paths,
             record_ttl: self.record_ttl,
             republish: self.republish_interval,

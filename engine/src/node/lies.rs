@@ -181,7 +181,7 @@ mod tests {
             Config { listen: memory_and_tcp, ..isolated.clone() },
             Config { peers: quic, ..isolated.clone() },
             Config { external: tcp, ..isolated.clone() },
-            Config { mdns: true, ..isolated.clone() },
+            Config { mdns: crate::node::MdnsChoice::On, ..isolated.clone() },
         ] {
             assert!(!is_lying(&config), "{config:?}");
         }

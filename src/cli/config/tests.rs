@@ -9,7 +9,8 @@ use crate::{
 };
 use kadscope_engine::{
     command::ModeChoice,
-    node::{self, RecordRules},
+    event::MdnsOffReason,
+    node::{self, MdnsChoice, RecordRules},
     session,
 };
 
@@ -107,7 +108,7 @@ fn command_line_overrides_file() {
     let config = "[node]\nk = 7\nno-mdns = true\npeer = ['/ip4/10.0.0.1/tcp/1', '/ip4/10.0.0.2/tcp/1']\n[demo]\nk = 5\nnodes = 30";
     let settings = |line: &str| {
         let node = node_config(line, config);
-        (node.k, node.mdns, node.peers.len())
+        (node.k, node.mdns.is_on(), node.peers.len())
     };
     assert_eq!(settings("kadscope"), (7, false, 2));
     assert_eq!(settings("kadscope run -c help"), (7, false, 2));
@@ -120,6 +121,37 @@ fn command_line_overrides_file() {
     };
     assert_eq!(nodes("kadscope demo"), (30, 5));
     assert_eq!(nodes("kadscope demo 40 --k=6"), (40, 6));
+}
+
+#[test]
+fn mdns_is_off_by_default_with_named_peers_or_on_loopback() {
+    use MdnsChoice::{Off, OffByDefault, On, OnByDefault};
+    use MdnsOffReason::{Loopback, NamedPeers};
+
+    let mine = "[networks.mine]\nprotocol = '/my/kad'\nbootstrap = ['10.0.0.1:1']";
+    let key = concat!("[node]\nswarm-key = '", env!("CARGO_MANIFEST_DIR"), "/tests/keys/swarm.key'");
+    for (line, config, expected) in [
+        ("kadscope", "", OnByDefault),
+        ("kadscope --network ipfs-lan", "", OnByDefault),
+        ("kadscope --listen /ip4/127.0.0.1/tcp/0 --listen /ip4/10.0.0.2/tcp/0", "", OnByDefault),
+        ("kadscope --listen /ip4/127.0.0.1/tcp/0 --listen /ip6/::1/tcp/0", "", OffByDefault(Loopback)),
+        ("kadscope --peer 10.0.0.1:1", "", OffByDefault(NamedPeers)),
+        ("kadscope --network ipfs-lan --bootstrap 10.0.0.1:1", "", OffByDefault(NamedPeers)),
+        ("kadscope --network mine", mine, OffByDefault(NamedPeers)),
+        ("kadscope --network mine", &format!("[node]\nmdns = true\n{mine}"), OffByDefault(NamedPeers)),
+        ("kadscope", "[node]\npeer = '10.0.0.1:1'\nno-mdns = false", OffByDefault(NamedPeers)),
+        ("kadscope --peer 10.0.0.1:1", key, On),
+        ("kadscope --peer 10.0.0.1:1 --mdns", "[node]\nno-mdns = true", On),
+        ("kadscope --peer 10.0.0.1:1 --no-mdns=false", "", On),
+        ("kadscope --mdns run --no-mdns -c id", "", Off),
+        ("kadscope --no-mdns", "[node]\nmdns = true", Off),
+        ("kadscope --mdns=false", "", Off),
+        ("kadscope", "[node]\nmdns = false", Off),
+        ("kadscope --network ipfs --no-mdns=false", "", Off),
+        ("kadscope demo --tcp=127.0.0.1 --no-mdns=false", "", Off),
+    ] {
+        assert_eq!(node_config(line, config).mdns, expected, "{line} with {config:?}");
+    }
 }
 
 #[test]
@@ -161,7 +193,6 @@ fn lookalike_characters_are_explained() {
             "1: ````toml`: this is a Markdown code fence; remove both the opening and closing fences",
         ),
         ("tehme = 'x' # it’s", "1: `tehme = 'x' # it’s`: unknown field"),
-        ("[node]\nmdns = false", "2: `mdns = false`: mdns is enabled by default; to disable it, set no-mdns = true"),
     ] {
         let message = parse_error(config);
         assert!(message.starts_with(expected), "{message}");

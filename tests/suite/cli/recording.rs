@@ -196,7 +196,7 @@ fn demo_config(nodes: usize, seed: u64) -> session::Config {
 
 fn isolated_config() -> session::Config {
     let listen = vec!["/ip4/127.0.0.1/tcp/0".parse().expect("valid multiaddr")];
-    session::Config::Node(node::Config { listen, mdns: false, ..node::Config::new(new_identity()) })
+    session::Config::Node(node::Config { listen, mdns: node::MdnsChoice::Off, ..node::Config::new(new_identity()) })
 }
 
 /// Describes the parts of a state other than its queries, one line per item.

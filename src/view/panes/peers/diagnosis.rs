@@ -58,9 +58,12 @@ pub(super) fn why_empty(scene: &Scene) -> Prose {
     } else if state.notices.has_warning(&Warning::MaybeIsolated) {
         Prose::trusted(&format!("No peers found: {}.", Warning::MaybeIsolated))
     } else if let Some(warning) = state.only_bootstrap_failure() {
-        Prose::plain(&format!("{}.", uppercase_first(&warning.to_string())))
+        let mdns = state.mdns_off_reason.map(|reason| format!(" {reason}.")).unwrap_or_default();
+        Prose::plain(&format!("{}.{mdns}", uppercase_first(&warning.to_string())))
     } else if session.mdns {
         Prose::new("mDNS is searching. To add a peer, type `dial ADDRESS`.")
+    } else if let Some(reason) = state.mdns_off_reason {
+        Prose::new("No peers known. Use `dial` to reach one. ").text(&format!("{reason}."))
     } else {
         Prose::new("No peers known, and mDNS is off. Use `dial` or --peer to reach a peer that speaks ")
             .text(protocol)

@@ -34,6 +34,14 @@ pub(super) fn explain_no_requests(query: &Query, state: &State) -> String {
 
 /// Explains why the routing table is empty.
 pub(super) fn explain_empty_table(state: &State) -> String {
+    let cause = find_cause_of_empty_table(state);
+    match state.mdns_off_reason {
+        Some(reason) if state.peers.connected_count() == 0 => format!("{cause}. {reason}"),
+        _ => cause,
+    }
+}
+
+fn find_cause_of_empty_table(state: &State) -> String {
     if let Some(reason) = state.explain_empty_program_table() {
         return if state.program.has_table {
             format!("No peers to query: {}", lowercase_first(&reason))

@@ -55,6 +55,7 @@ fn compare_with_recording(member: &Member) -> Comparison {
         queries,
         remote_tables,
         mdns,
+        mdns_off_reason,
         paused,
         requests,
         records,
@@ -93,6 +94,7 @@ fn compare_with_recording(member: &Member) -> Comparison {
     compare("the record rules", stores_only_signed_values, &live.stores_only_signed_values)?;
     compare("the traffic", &traffic.map(|report| report.totals), &live.traffic.map(|report| report.totals))?;
     compare("the swarm key", swarm_key_fingerprint, &live.swarm_key_fingerprint)?;
+    compare("why mDNS is off", mdns_off_reason, &live.mdns_off_reason)?;
     compare("the name", name, &live.name)?;
     compare("the quorum", quorum, &live.quorum)?;
     compare("the pause", paused, &live.paused)?;
