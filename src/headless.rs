@@ -108,6 +108,10 @@ pub async fn run(mut config: Config) -> Result<ExitReason, Error> {
         stderr::print_message(&format!("{script_name} contains no commands"));
     }
 
+    if let session::Config::Node(node) = &config.session {
+        script.check_addresses(node).await?;
+    }
+
     let has_only_mdns = config.session.has_only_mdns();
     if script.is_stdin() || script.is_piped() || is_lecture {
         stderr::disable_redraw();

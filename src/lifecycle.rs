@@ -102,6 +102,8 @@ pub enum Error {
     /// The script cannot be read or contains an invalid line. None of its commands were run.
     #[error(transparent)]
     Script(#[from] ScriptError),
+    #[error("the script was not started: {0}")]
+    OutsideLan(#[from] kadscope_engine::node::lan_guard::OutsideLan),
     #[error("{file}: {reason}")]
     ReadEvents { file: String, reason: OpenError },
     #[error(transparent)]

@@ -12,6 +12,10 @@ use kadscope_engine::{
     command::{Command, Context, Destination, NodeCommand, SessionCommand, has_command, parse},
     encoding::LineError,
     format::escape_unsafe_chars,
+    node::{
+        self,
+        lan_guard::{self, OutsideLan},
+    },
     session,
 };
 
@@ -109,6 +113,16 @@ impl ScriptLines {
 
     pub(super) fn is_stdin(&self) -> bool {
         matches!(self, Self::Stdin(_))
+    }
+
+    /// Checks the addresses that the script is known to connect to. Without them, its writes would go to other peers.
+    pub(super) async fn check_addresses(&self, node: &node::Config) -> Result<(), OutsideLan> {
+        for command in self.known_commands() {
+            if let Command::Node(command) = command {
+                lan_guard::check_command(node, &command).await?;
+            }
+        }
+        Ok(())
     }
 
     /// Returns whether the script is known to pause, step or resume queries.

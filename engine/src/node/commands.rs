@@ -4,6 +4,7 @@ use libp2p::kad::{RoutingUpdate, store::RecordStore as _};
 
 use super::{
     Node, SubmittedCommand, behaviour,
+    lan_guard::CheckedCommand,
     message_size::{self, MAX_MESSAGE_SIZE},
     queries::{self, CopyTarget, RecordScope, key_too_long_reply, write_error_reply},
     reachability::not_checked_reply,
@@ -26,6 +27,22 @@ impl Node {
             return self.ctx.finish_command(command_id, refusal);
         }
 
+        let Some(guard) = &mut self.lan_guard else { return self.dispatch_command(command_id, command) };
+        if let Some(checked) = guard.check(&self.ctx.config, command_id, command) {
+            self.on_command_checked(checked);
+        }
+    }
+
+    pub(super) fn on_command_checked(&mut self, (command_id, result): CheckedCommand) {
+        match result {
+            Ok(command) => self.dispatch_command(command_id, command),
+            Err(error) => {
+                self.ctx.finish_command(command_id, CommandReply::failed(format!("could not connect: {error}")));
+            }
+        }
+    }
+
+    fn dispatch_command(&mut self, command_id: CommandId, command: NodeCommand) {
         let ctx = &mut self.ctx;
         match command {
             NodeCommand::Get { key }

@@ -15,8 +15,17 @@ pub(super) fn write(page: &mut PageWriter, scene: &Scene) {
             _ => "another kadscope",
         };
         let hint = scene.key_hint(" Press = to copy the address with the peer ID.");
-        page.answer(&Answer::new(format!("dial {}", format_short_address(address)), ""));
-        page.paragraph(&format!("To connect to this node, type that into {place}.{hint}"));
+        let short_address = format_short_address(address);
+        // A distant node with mDNS would refuse the dial.
+        let is_for_distant_nodes = !state.listen_addresses.contains(address)
+            || AddressScope::from_address(address) == Some(AddressScope::Public);
+        if is_for_distant_nodes && !state.session.is_demo() {
+            page.answer(&Answer::new(format!("kadscope --peer {short_address}"), ""));
+            page.paragraph(&format!("To join this node's network, run that on another machine.{hint}"));
+        } else {
+            page.answer(&Answer::new(format!("dial {short_address}"), ""));
+            page.paragraph(&format!("To connect to this node, type that into {place}.{hint}"));
+        }
     } else {
         page.answer(&Answer::new("This node is not listening.", "It can dial other nodes, but they cannot dial it."));
     }

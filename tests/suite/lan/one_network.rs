@@ -1,6 +1,8 @@
 //! By default, a node joins the network that the user names, or else the local one, and never both.
 
-use super::{Laptop, create_lan, net::Lan};
+use libp2p::PeerId;
+
+use super::{Laptop, create_lan, net::Lan, start_tui};
 use crate::common::{
     assertions::{assert_contains, assert_not_contains},
     process::{RunToEnd as _, combined_output, command_args},
@@ -48,4 +50,34 @@ fn script_waits_for_a_named_peer_that_starts_later() {
     script.wait_for("cannot connect to bootstrap peer");
     let _server = lan.start(1, &["serve", "--listen", "/ip4/127.0.0.1/tcp/4001"]);
     assert_contains(&script.wait_for("put color"), "acknowledged by 1 of 1 peer");
+}
+
+#[test]
+fn dial_leaves_the_local_network_only_on_request() {
+    const REFUSAL: &str = "is outside the local network";
+    let Some(lan) = Lan::new(&["5.0.0.1/24", "5.0.0.2/24"].map(String::from)) else { return };
+    lan.run_ip(2, &["addr", "add", "5.1.0.2/24", "dev", "lan"]);
+    lan.run_ip(1, &["route", "add", "5.1.0.0/24", "via", "5.0.0.2"]);
+    lan.write_etc_file(1, "hosts", "5.0.0.2 near.test\n5.1.0.2 far.test\n");
+    let server = Laptop::start(&lan, 2, &["--no-mdns", "--listen", "/ip4/0.0.0.0/tcp/4001"]);
+    server.wait_for("listening");
+
+    let mut laptop = Laptop::start(&lan, 1, &[]);
+    for line in ["dial 5.1.0.2:4001", "dial far.test:4001", &format!("add {} 5.1.0.2:4001", PeerId::random())] {
+        laptop.expect(line, REFUSAL);
+        let (is_ok, output) = run_script(&lan, 1, &[], &["put secret 1", line]);
+        assert!(!is_ok, "{output}");
+        assert_contains(&output, REFUSAL);
+        assert_not_contains(&output, "put secret");
+    }
+    for line in ["dial near.test:4001", "dial 5.0.0.2:4001"] {
+        laptop.expect(line, "connected to");
+    }
+    for option in ["--mdns", "--no-mdns"] {
+        Laptop::start(&lan, 1, &[option]).expect("dial 5.1.0.2:4001", "connected to");
+    }
+
+    let mut explorer = start_tui(&lan, 1, &["--external", "5.9.9.9:4001"]);
+    explorer.wait_for("5.9.9.9:4001");
+    explorer.run("id", "kadscope --peer 5.9.9.9:4001");
 }

@@ -2,6 +2,7 @@
 
 use std::{collections::HashSet, net::IpAddr, time::Duration};
 
+use if_addrs::IfAddr;
 use parking_lot::Mutex;
 use tokio::time::Instant;
 
@@ -29,6 +30,15 @@ pub(in crate::node) fn has_address(address: IpAddr) -> bool {
         *cache = Some(AddressCache { read_at: Instant::now(), addresses });
     }
     cache.as_ref().is_some_and(|cache| cache.addresses.contains(&address))
+}
+
+/// Returns whether `address` is in the subnet of one of this machine's interfaces.
+pub(in crate::node) fn is_in_own_subnet(address: IpAddr) -> bool {
+    if_addrs::get_if_addrs().unwrap_or_default().iter().any(|interface| match (&interface.addr, address) {
+        (IfAddr::V4(own), IpAddr::V4(address)) => own.ip & own.netmask == address & own.netmask,
+        (IfAddr::V6(own), IpAddr::V6(address)) => own.ip & own.netmask == address & own.netmask,
+        _ => false,
+    })
 }
 
 /// Returns whether this machine can reach other machines over IPv6, but not over IPv4.
