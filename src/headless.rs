@@ -42,7 +42,7 @@ use crate::{
     stderr,
 };
 use kadscope_engine::{
-    command::ScreenFormat,
+    command::{ModeChoice, ScreenFormat},
     dht::Timestamp,
     event::Warning,
     format::{escape, format_exact_duration},
@@ -72,6 +72,8 @@ pub struct Config {
     pub script: ScriptSource,
     /// Whether to start the node even if the script has no commands, e.g. because it joins a network or is recorded.
     pub runs_without_commands: bool,
+    /// Whether the node is a client if its script is brief, because no option calls for a server.
+    pub may_be_client: bool,
     /// Whether to print every event as a JSON line instead of printing results.
     pub json: bool,
     pub command_timeout: Duration,
@@ -108,8 +110,12 @@ pub async fn run(mut config: Config) -> Result<ExitReason, Error> {
         stderr::print_message(&format!("{script_name} contains no commands"));
     }
 
-    if let session::Config::Node(node) = &config.session {
+    if let session::Config::Node(node) = &mut config.session {
         script.check_addresses(node).await?;
+        // Peers would store values on a server that is about to exit, and take them for saved.
+        if config.may_be_client && !is_lecture && script.is_brief() {
+            node.mode = ModeChoice::Client;
+        }
     }
 
     let has_only_mdns = config.session.has_only_mdns();

@@ -118,7 +118,8 @@ pub(super) struct Options {
     #[arg(help_heading = help::NETWORK)]
     pub(super) protocol: Option<String>,
     /// Kademlia mode. A server responds to requests, while a client only sends them. In auto mode, the node is a
-    /// server only if --external is set [default: server; client for inspect and public networks]
+    /// server only if --external is set [default: server; client for inspect, for public networks, and for a script
+    /// without --listen, --data or `wait`]
     #[arg(long, value_parser = PossibleValuesParser::new(MODES).try_map(|word| word.parse::<ModeChoice>()))]
     #[arg(help_heading = help::NETWORK)]
     pub(super) mode: Option<ModeChoice>,
@@ -457,6 +458,11 @@ impl Options {
         self.resolved_network.as_ref().is_some_and(|network| network.is_public)
     }
 
+    /// Returns the mode that an option or the selected network calls for.
+    pub(super) fn chosen_mode(&self) -> Option<ModeChoice> {
+        self.mode.or(self.resolved_network.as_ref().and_then(|network| network.mode))
+    }
+
     fn has_named_peers(&self) -> bool {
         let has_bootstrap_list = self.resolved_network.as_ref().is_some_and(|network| !network.bootstrap.is_empty());
         !self.peer.is_empty() || !self.bootstrap.is_empty() || has_bootstrap_list
@@ -483,6 +489,7 @@ impl Options {
     fn into_node_config(self, identity: Keypair) -> node::Config {
         let k = self.k_or_default();
         let mdns = self.choose_mdns();
+        let mode = self.chosen_mode();
         let is_public = self.is_public();
         let defaults = node::Config::new(identity);
         let network = self.resolved_network;
@@ -516,7 +523,7 @@ impl Options {
             },
             warnings: self.certificate_files.expiry_warning().into_iter().collect(),
             record_rules: network.as_ref().map_or(defaults.record_rules, |network| network.records),
-            mode: self.mode.or(network.as_ref().and_then(|network| network.mode)).unwrap_or(defaults.mode),
+            mode: mode.unwrap_or(defaults.mode),
             network_name: network.as_ref().map(|network| network.name.clone()),
             protocol: self.protocol.or(network.map(|network| network.protocol)).unwrap_or(defaults.protocol),
             mdns,

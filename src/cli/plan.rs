@@ -143,6 +143,7 @@ impl SessionPlan {
         let record = options.record.clone().map(|path| RecordingOptions { path, max_bytes: options.record_max });
         let certificates = options.certificate_files.clone();
         let can_find_peers = !options.peer.is_empty() || options.network.is_some() || !options.no_mdns;
+        let may_be_client = options.chosen_mode().is_none() && options.listen.is_empty() && options.data.is_none();
         let is_tour_network = matches!(&network, Network::Demo(demo) if demo.is_tour_network);
         let mut session = match network {
             Network::Node => options.into_node_session(&LockOwner::current_process(command, socket))?,
@@ -170,6 +171,7 @@ impl SessionPlan {
                 session,
                 script,
                 runs_without_commands: runs_without_commands || record.is_some() || metrics.is_some(),
+                may_be_client,
                 json,
                 command_timeout: timeouts.command.unwrap_or(DEFAULT_COMMAND_TIMEOUT),
                 ready: timeouts.ready_or(default_ready),

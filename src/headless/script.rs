@@ -125,6 +125,12 @@ impl ScriptLines {
         Ok(())
     }
 
+    /// Returns whether the script is given in full, and never waits.
+    pub(super) fn is_brief(&self) -> bool {
+        let is_wait = |command| matches!(command, Command::Session(SessionCommand::Wait { .. }));
+        matches!(self, Self::Loaded(_)) && !self.known_commands().any(is_wait)
+    }
+
     /// Returns whether the script is known to pause, step or resume queries.
     pub(super) fn controls_pause(&self) -> bool {
         self.known_commands().any(|command| {

@@ -1,11 +1,14 @@
 //! By default, a node joins the network that the user names, or else the local one, and never both.
 
+use std::fs;
+
 use libp2p::PeerId;
 
 use super::{Laptop, create_lan, net::Lan, start_tui};
 use crate::common::{
     assertions::{assert_contains, assert_not_contains},
     process::{RunToEnd as _, combined_output, command_args},
+    temp_dir,
 };
 
 /// Runs a script on a host, and returns whether it succeeded, and its output.
@@ -80,4 +83,26 @@ fn dial_leaves_the_local_network_only_on_request() {
     let mut explorer = start_tui(&lan, 1, &["--external", "5.9.9.9:4001"]);
     explorer.wait_for("5.9.9.9:4001");
     explorer.run("id", "kadscope --peer 5.9.9.9:4001");
+}
+
+#[test]
+fn brief_script_is_a_client_unless_it_shows_that_it_will_stay() {
+    let Some(lan) = create_lan(1) else { return };
+    let dir = temp_dir();
+    let [data, script] = ["data", "script.kad"].map(|name| dir.path().join(name).display().to_string());
+    fs::write(&script, "id\n").expect("failed to write the script");
+
+    for (options, mode) in [
+        (&["-c", "id"][..], "client"),
+        (&[&script], "client"),
+        (&["-c", "id", "--network", "ipfs-lan"], "client"),
+        (&["-c", "id", "-c", "wait 1ms"], "server"),
+        (&["-c", "id", "--mode", "server"], "server"),
+        (&["-c", "id", "--listen", "/ip4/0.0.0.0/tcp/0"], "server"),
+        (&["-c", "id", "--data", &data], "server"),
+        (&["-"], "server"),
+    ] {
+        let node = lan.start(1, &[&["run", "--json", "--ready", "0"], options].concat());
+        assert_contains(&node.wait_for(r#""event":"session""#), &format!(r#""mode":"{mode}""#));
+    }
 }
