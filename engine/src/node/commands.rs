@@ -89,6 +89,7 @@ impl Node {
                 if let Some(peer) = self.peers.dial(ctx, &mut self.routing, command_id, target) {
                     self.probes.start_dial(ctx, &self.peers, command_id, peer);
                 }
+                self.readmit_ipfs_nodes();
             }
             NodeCommand::Add { peer, address } => self.add_peer(command_id, peer, address),
             NodeCommand::Forget { peer } => self.forget(command_id, peer),
@@ -110,6 +111,8 @@ impl Node {
             self.ctx.finish_command(command_id, CommandReply::failed(message));
             return;
         };
+        self.peers.on_added_by_user(peer);
+        self.readmit_ipfs_nodes();
         if Circuit::from_address(&address).is_some() {
             self.peers.trust_address(peer, &address);
         }

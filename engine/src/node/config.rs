@@ -194,6 +194,11 @@ impl Config {
         }
     }
 
+    /// Returns whether mDNS may find a node of IPFS that serves the same protocol as this one.
+    pub(super) fn screens_ipfs_nodes(&self) -> bool {
+        self.mdns.is_on() && self.protocol == PROTOCOL && self.security.swarm_key.is_none() && !self.policy.is_simulated
+    }
+
     /// Returns whether the chosen mode makes the node a server.
     pub(super) fn is_server(&self) -> bool {
         self.mode == ModeChoice::Server || (self.mode == ModeChoice::Auto && !self.external.is_empty())

@@ -5,6 +5,7 @@ mod connected_peer;
 mod connections;
 mod dial;
 mod identify;
+mod ipfs_nodes;
 mod joining;
 mod kept_peers;
 mod liveness;
@@ -49,6 +50,7 @@ use crate::{
 };
 use addresses::AddressBook;
 use connections::Connections;
+use ipfs_nodes::IpfsNodes;
 use kept_peers::{DialedPeers, release_peer};
 use mdns::{Mdns, MdnsEvent};
 use names::{Names, ResolvedName};
@@ -69,6 +71,7 @@ pub(super) struct Peers {
     address_book: AddressBook,
     pending_dials: PendingDials,
     dialed: DialedPeers,
+    ipfs_nodes: IpfsNodes,
     redials: Redials,
     names: Names,
     remembered: RememberedPeers,
@@ -213,6 +216,7 @@ impl Peers {
     fn on_peer_disconnected(&mut self, ctx: &mut Context, routing: &mut Routing, peer: PeerId, failure: Failure) {
         self.pending_dials.finish_connected(ctx, routing, peer);
         let connected = self.connected.remove(&peer);
+        self.ipfs_nodes.excluded.remove(&peer);
         ctx.kad().store_mut().on_peer_disconnected(&peer);
         ctx.report_statistic(|| Statistic::Connections(self.connected.len()));
         if connected.as_ref().is_some_and(|connected| !transport::is_memory(&connected.address)) {

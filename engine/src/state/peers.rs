@@ -473,6 +473,10 @@ impl Peers {
         })
     }
 
+    pub(super) fn set_excluded(&mut self, id: PeerId, is_excluded: bool, now: Timestamp) -> bool {
+        self.upsert(id, now, |peer| peer.is_excluded = is_excluded)
+    }
+
     /// Applies an identify message. `dht_protocol` is the Kademlia protocol of the local node.
     pub(super) fn on_identified(
         &mut self,
@@ -495,7 +499,7 @@ impl Peers {
             peer.identified_at = Some(now);
             peer.last_seen = Some(now);
 
-            let is_server = protocols.iter().any(|protocol| protocol == dht_protocol);
+            let is_server = !peer.is_excluded && protocols.iter().any(|protocol| protocol == dht_protocol);
             // A peer repeats its goodbye on each of its connections.
             if is_server {
                 peer.stopped_serving_at = None;
@@ -504,7 +508,8 @@ impl Peers {
             }
             peer.was_foreign_server = !is_server && peer.is_in_other_dht();
             peer.is_server = Some(is_server);
-            peer.is_foreign_server = !is_server && serves_other_dht(&protocols, quirks, dht_protocol);
+            peer.is_foreign_server =
+                peer.is_excluded || (!is_server && serves_other_dht(&protocols, quirks, dht_protocol));
             peer.protocols = protocols.into_iter().take(MAX_PROTOCOLS).map(truncate_name).collect();
 
             if peer.direction == Some(Direction::In) {

@@ -1,4 +1,4 @@
-//! Wraps kad's connection handler to correct four problems.
+//! Wraps kad's connection handler to correct five problems.
 //!
 //! - kad has a single size limit for everything that it reads. Responses may be large, but with the same limit a
 //!   stranger could leave many large requests unfinished, so requests get a limit of their own.
@@ -8,9 +8,13 @@
 //! - kad sends a record's remaining TTL in whole seconds, and 0 means that it never expires. A record replicated in its
 //!   last second would therefore be stored for the full TTL again.
 //! - kad reports nothing about an announcement, so `announcer` sends those instead, within kad's limit on streams.
+//! - kad inserts every peer that it has dialed, and queries every peer that it is referred to. `admission` makes both
+//!   wait for the node's verdict.
 
+mod admission;
 mod announcer;
 
+pub(in crate::node) use admission::Verdict;
 pub(super) use announcer::AnnouncerConfig;
 
 use std::{
@@ -36,6 +40,7 @@ use libp2p::{
 use tokio::time::{Sleep, sleep};
 
 use crate::node::{message_size::MAX_REQUEST_SIZE, wire};
+use admission::Admission;
 use announcer::{Announcement, Announcer};
 
 /// rust-libp2p ends any further stream unread, which would look as if it had read an announcement.
@@ -50,6 +55,12 @@ const STORE_DECISION_TIMEOUT: Duration = Duration::from_secs(1);
 
 type KadProtocol = <KadHandler as ConnectionHandler>::OutboundProtocol;
 type OutboundProtocol = Either<KadProtocol, ReadyUpgrade<StreamProtocol>>;
+
+#[derive(Debug)]
+pub(in crate::node) enum HandlerInput {
+    Kad(ToHandler),
+    Verdict(Verdict),
+}
 
 #[derive(Debug)]
 pub(in crate::node) enum HandlerEvent {
@@ -67,16 +78,21 @@ pub(in crate::node) struct Handler {
     /// The streams that kad has asked for, while there is no room for them.
     unopened: VecDeque<SubstreamProtocol<KadProtocol>>,
     announcer: Announcer,
+    admission: Admission,
+    /// The event on which kad inserts the peer, until the peer is admitted.
+    confirmation: Option<Box<FromHandler>>,
 }
 
 impl Handler {
-    pub(super) fn new(inner: KadHandler, config: AnnouncerConfig) -> Self {
+    pub(super) fn new(inner: KadHandler, config: AnnouncerConfig, awaits_verdict: bool) -> Self {
         Self {
             inner,
             decision_timeout: None,
             request_count: 0,
             unopened: VecDeque::new(),
             announcer: Announcer::new(config),
+            admission: if awaits_verdict { Admission::pending() } else { Admission::Decided(Verdict::Admitted) },
+            confirmation: None,
         }
     }
 
@@ -90,9 +106,18 @@ impl Handler {
         }
     }
 
+    fn refuse_unopened(&mut self) {
+        while self.unopened.pop_front().is_some() {
+            let error = DialUpgradeError { info: (), error: StreamUpgradeError::NegotiationFailed };
+            self.inner.on_connection_event(ConnectionEvent::DialUpgradeError(error));
+        }
+    }
+
     fn on_kad_event(&mut self, event: &FromHandler) {
         if matches!(event, FromHandler::PutRecord { .. }) {
             self.decision_timeout = Some(Box::pin(sleep(STORE_DECISION_TIMEOUT)));
+        } else if matches!(event, FromHandler::ProtocolNotSupported { .. }) {
+            self.confirmation = None;
         } else if kadscope_tap::inbound_response(event).is_some() {
             self.request_count = self.request_count.saturating_sub(1);
         }
@@ -118,7 +143,7 @@ fn clamp_expiry(message: &mut ToHandler) {
 }
 
 impl ConnectionHandler for Handler {
-    type FromBehaviour = <KadHandler as ConnectionHandler>::FromBehaviour;
+    type FromBehaviour = HandlerInput;
     type ToBehaviour = HandlerEvent;
     type InboundProtocol = <KadHandler as ConnectionHandler>::InboundProtocol;
     type OutboundProtocol = OutboundProtocol;
@@ -148,8 +173,17 @@ impl ConnectionHandler for Handler {
             )));
         }
         loop {
-            if let Some(protocol) = self.open_next() {
-                return Poll::Ready(ConnectionHandlerEvent::OutboundSubstreamRequest { protocol });
+            match self.admission.poll(cx) {
+                Poll::Ready(Verdict::Admitted) => {
+                    if let Some(event) = self.confirmation.take() {
+                        return Poll::Ready(ConnectionHandlerEvent::NotifyBehaviour(HandlerEvent::Kad(*event)));
+                    }
+                    if let Some(protocol) = self.open_next() {
+                        return Poll::Ready(ConnectionHandlerEvent::OutboundSubstreamRequest { protocol });
+                    }
+                }
+                Poll::Ready(Verdict::Excluded) => self.refuse_unopened(),
+                Poll::Pending => {}
             }
             if let Some(timeout) = &mut self.decision_timeout {
                 ready!(timeout.as_mut().poll(cx));
@@ -159,6 +193,9 @@ impl ConnectionHandler for Handler {
                 ConnectionHandlerEvent::OutboundSubstreamRequest { protocol } => {
                     self.request_count += 1;
                     self.unopened.push_back(protocol);
+                }
+                ConnectionHandlerEvent::NotifyBehaviour(event @ FromHandler::ProtocolConfirmed { .. }) => {
+                    self.confirmation = Some(Box::new(event));
                 }
                 ConnectionHandlerEvent::NotifyBehaviour(event) => {
                     self.on_kad_event(&event);
@@ -174,7 +211,14 @@ impl ConnectionHandler for Handler {
         self.inner.poll_close(cx).map(|event| event.map(HandlerEvent::Kad))
     }
 
-    fn on_behaviour_event(&mut self, mut event: Self::FromBehaviour) {
+    fn on_behaviour_event(&mut self, input: HandlerInput) {
+        let mut event = match input {
+            HandlerInput::Kad(event) => event,
+            HandlerInput::Verdict(verdict) => {
+                self.admission = Admission::Decided(verdict);
+                return;
+            }
+        };
         if matches!(event, ToHandler::PutRecordRes { .. } | ToHandler::Reset(_)) {
             self.decision_timeout = None;
         }

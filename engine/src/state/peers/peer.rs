@@ -108,6 +108,8 @@ pub struct Peer {
     pub is_foreign_server: bool,
     /// Whether it did so earlier, and has not served this DHT since. After its goodbye, it serves none.
     pub was_foreign_server: bool,
+    /// Whether it is a server of IPFS, and so counts as a foreign server although its protocol has the same name.
+    pub is_excluded: bool,
     /// The latest round-trip time.
     pub rtt: Option<Duration>,
     /// The longest round-trip time in each five-second interval.
@@ -161,6 +163,7 @@ impl Peer {
             is_server: None,
             is_foreign_server: false,
             was_foreign_server: false,
+            is_excluded: false,
             rtt: None,
             rtt_history: TimeSeries::default(),
             direction: None,
@@ -317,8 +320,11 @@ impl Peer {
         if self.status == PeerStatus::Connected && !self.is_silent() { self.rtt } else { None }
     }
 
-    /// Returns the first Kademlia protocol that the peer supports.
+    /// Returns the first Kademlia protocol that the peer supports, or the one that it was excluded for.
     pub fn kademlia_protocol(&self) -> Option<&str> {
+        if self.is_excluded {
+            return Some(LAN_PROTOCOL);
+        }
         self.protocols.iter().map(String::as_str).find(|protocol| is_kademlia(protocol))
     }
 

@@ -93,6 +93,7 @@ fn why_ineligible(scene: &Scene, peer: &Peer) -> Option<String> {
     let reason = match (scene.state.program.obstacle(&peer.id), peer.kademlia_protocol()) {
         (Some(Obstacle::NoAddress), _) => "It connected to the program, which has not added an address for it.",
         (Some(Obstacle::Manual), _) => "The program adds peers manually, and has not added this one.",
+        _ if peer.is_excluded => "It belongs to IPFS, and would pass values on to its public network.",
         (None, Some(protocol)) if peer.is_foreign_server => return Some(format!("It serves another DHT, {protocol}.")),
         (None, _) if peer.is_server == Some(false) => {
             "It is a client or does not support Kademlia, and only servers are added."

@@ -152,6 +152,7 @@ fn miscellaneous_events() -> Vec<Event> {
     }
     events.extend(lecture_captions().map(|caption| Event::Caption(caption.into())));
     events.push(Event::SignedValuesOnly);
+    events.push(Event::IpfsNode { peer: peer(1), is_excluded: true });
     events.push(Event::MdnsOff { reason: crate::event::MdnsOffReason::NamedPeers });
     events.push(Event::Traffic(Traffic { bytes_in: 1_200_000, bytes_out: 800 }));
     let notices = history().notices.into_iter().map(|notice| EarlierNotice { turnover: true, ..notice }).collect();

@@ -197,6 +197,12 @@ fn explain_unusable_peers(state: &State) -> String {
     if in_other_dht == total {
         let verb = inflect(total, "uses", "use");
         return match other_protocol {
+            Some(other) if others.iter().any(|peer| peer.is_excluded) => format!(
+                "{subject} {} to IPFS, and would pass values on to its public network. To join the local DHT of IPFS, \
+                 start kadscope with {}",
+                inflect(total, "belongs", "belong"),
+                options_to_join(other)
+            ),
             Some(other) => format!(
                 "{subject} {verb} another DHT ({}), not {protocol}. To join it, start kadscope with {}",
                 sanitize_message(other),

@@ -142,6 +142,7 @@ fn compare_peers(recorded: &Peer, live: &Peer) -> Comparison {
         addresses: _,
         is_server: _,
         is_foreign_server: _,
+        is_excluded: _,
         standing: _,
         // The peer's past, including its connections and failures.
         was_in_table: _,
