@@ -5,11 +5,13 @@
 //! - `records.jsonl` is a journal with one line per change. Each change is synced to disk before its command continues,
 //!   so the process may be killed at any time. The journal is compacted at every start and whenever most of it is
 //!   obsolete. If another program moves or modifies it, it is rewritten from memory.
+//!   Each further network has a `records-HASH.jsonl`.
 //! - `lock` keeps other processes out.
 //! - `identity` holds the private key of the node, and is read by a different module.
 //! - `held-*.jsonl`, `dropped-*.jsonl` and `peers-*.jsonl` are described in [`cache`].
 
 pub mod cache;
+mod layout;
 mod lock;
 mod replaced;
 
@@ -34,21 +36,15 @@ use crate::{
     format::describe_io_error,
     time_of_day,
 };
-use cache::{CacheFile, HeldRecord, Network, SavedPeer, SavedTombstone, remove_if_present};
+use cache::{CacheFile, HeldRecord, SavedPeer, SavedTombstone, remove_if_present};
+pub use layout::{Discovery, Network};
+use layout::{IDENTITY_FILE, JOURNAL_FILE, LOCK_FILE, Prefix};
 pub use lock::LockOwner;
 use lock::{DirLock, LockError, LockFn};
 pub use replaced::ReplacedValues;
 
 /// The version of the journal format. Future versions must start with the same header line, with a higher number.
 const FORMAT_VERSION: u32 = 1;
-const IDENTITY_FILE: &str = "identity";
-const LOCK_FILE: &str = "lock";
-const JOURNAL_FILE: &str = "records.jsonl";
-/// The name under which a new journal is written before it replaces the old one.
-const NEXT_JOURNAL_FILE: &str = "records.next";
-const HELD_RECORDS_PREFIX: &str = "held";
-const TOMBSTONES_PREFIX: &str = "dropped";
-const PEERS_PREFIX: &str = "peers";
 /// The journal may always accumulate this many bytes of obsolete lines before it is compacted.
 const COMPACTION_SLACK_BYTES: u64 = 1024 * 1024;
 
@@ -61,11 +57,8 @@ pub enum Error {
     InUse { dir: PathBuf, owner: Option<LockOwner> },
     #[error("{} was written by a newer version of kadscope; use that version or another data directory", .0.display())]
     NewerVersion(PathBuf),
-    #[error(
-        "the data directory {} holds {count} of this node's records, which exceeds --max-records {limit}; raise \
-         the limit", path.display()
-    )]
-    TooManyRecords { path: PathBuf, count: usize, limit: usize },
+    #[error("{} was not written by kadscope, and would be overwritten; choose another data directory", .0.display())]
+    ForeignLock(PathBuf),
 }
 
 /// One line of the journal.
@@ -76,6 +69,9 @@ enum JournalEntry {
     #[serde(rename = "data")]
     Header {
         version: u32,
+        /// A hash of the network that the records belong to. Older journals do not have this field.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        network: Option<String>,
     },
     Put {
         key: Key,
@@ -164,10 +160,6 @@ impl SavedRecords {
         self.by_key.get(&(kind, key.clone()))
     }
 
-    fn count(&self, kind: RecordKind) -> usize {
-        self.by_key.keys().filter(|(record_kind, _)| *record_kind == kind).count()
-    }
-
     fn apply(&mut self, entry: JournalEntry) {
         match entry {
             JournalEntry::Header { .. } => {}
@@ -218,7 +210,7 @@ impl SavedRecords {
     }
 
     /// Returns the entries of the shortest journal that reproduces these records.
-    fn to_entries(&self) -> impl Iterator<Item = JournalEntry> {
+    fn to_entries(&self, network: &str) -> impl Iterator<Item = JournalEntry> {
         let entries = self.by_key.iter().flat_map(|((kind, key), record)| {
             let creation = match kind {
                 RecordKind::Value => JournalEntry::Put {
@@ -234,7 +226,7 @@ impl SavedRecords {
                 record.publication.map(|publication| JournalEntry::for_publication(*kind, key.clone(), publication));
             iter::once(creation).chain(publication)
         });
-        iter::once(JournalEntry::Header { version: FORMAT_VERSION }).chain(entries)
+        iter::once(JournalEntry::Header { version: FORMAT_VERSION, network: Some(network.to_owned()) }).chain(entries)
     }
 }
 
@@ -247,6 +239,10 @@ pub type SharedDataDir = Arc<Mutex<DataDir>>;
 #[derive(Debug)]
 pub struct DataDir {
     dir: PathBuf,
+    network: Network,
+    /// The hash in the names of the files with peers and their records.
+    cache_hash: String,
+    journal_path: PathBuf,
     records: SavedRecords,
     journal: JournalFile,
     /// The length above which the journal is compacted.
@@ -258,80 +254,83 @@ pub struct DataDir {
 }
 
 impl DataDir {
-    /// Opens and locks a data directory, creating it if it does not exist.
+    /// Opens and locks a data directory for one network, creating it if it does not exist.
     ///
     /// If the journal is damaged, its readable lines are used and the original is kept as a backup.
     ///
     /// # Errors
-    /// Returns an error if the directory is inaccessible, is in use, or was written by a newer version. Its files are
-    /// then left unchanged.
-    pub fn open(dir: &Path, owner: &LockOwner) -> Result<Self, Error> {
-        Self::open_with_lock(dir, owner, files::try_lock)
+    /// Returns an error if the directory is inaccessible, is in use, or was written by a newer version or another
+    /// program. Its files are then left unchanged.
+    pub fn open(dir: &Path, owner: &LockOwner, network: Network, discovery: Discovery) -> Result<Self, Error> {
+        let lock = lock_dir(dir, owner, files::try_lock)?;
+        Self::open_locked(dir, lock, network, discovery)
     }
 
-    fn open_with_lock(dir: &Path, owner: &LockOwner, lock_file: LockFn) -> Result<Self, Error> {
+    fn open_locked(dir: &Path, lock: DirLock, network: Network, discovery: Discovery) -> Result<Self, Error> {
         let io_error = |source| Error::Io { path: dir.to_owned(), source };
-
-        create_private_dir(dir).map_err(io_error)?;
-        let lock = DirLock::acquire(&dir.join(LOCK_FILE), owner, lock_file).map_err(|error| match error {
-            LockError::Held(owner) => Error::InUse { dir: dir.to_owned(), owner },
-            LockError::Io(source) => io_error(source),
-        })?;
-
         let mut warnings = Vec::new();
         if !lock.is_exclusive {
             warnings.push(Warning::NoLocks { file: display_path(dir) });
         }
 
-        let path = dir.join(JOURNAL_FILE);
-        let contents = match File::open(&path) {
-            Ok(file) => read_journal(file).map_err(io_error)?.ok_or_else(|| Error::NewerVersion(path.clone()))?,
-            Err(error) if error.kind() == ErrorKind::NotFound => {
-                if let Some(found) = find_rotated_journal(dir) {
-                    warnings.push(Warning::Data(DataWarning::Missing { file: display_path(&path), found }));
-                }
-                JournalContents::default()
-            }
-            Err(error) => return Err(io_error(error)),
-        };
-
-        if let Some(line) = contents.first_damaged_line {
-            let backup = back_up_journal(dir, "damaged").map_err(io_error)?;
-            let warning = DataWarning::Damaged { file: display_path(&path), line, aside: display_path(&backup) };
-            warnings.push(Warning::Data(warning));
-        }
-
+        let (path, contents) = select_journal(dir, &network, &mut warnings)?;
         // Without a lock, another node may be appending to the journal, and would lose its changes if it were replaced.
         let journal = if !lock.is_exclusive
+            && contents.network.is_some()
             && let Some(length) = contents.intact_length()
             && let Some(journal) = JournalFile::reopen(&path, length)
         {
             journal
         } else {
-            JournalFile::create(dir, &contents.records, None).map_err(io_error)?
+            repair_journal(&path, network.hash(), &contents, &mut warnings).map_err(io_error)?
         };
 
-        Ok(Self {
+        let cache_hash = network.cache_hash(discovery);
+        network.adopt_caches(dir, &cache_hash).map_err(io_error)?;
+        let mut data = Self {
             dir: dir.to_owned(),
+            network,
+            cache_hash,
+            journal_path: path,
             records: contents.records,
             compaction_threshold: compaction_threshold(journal.length),
             journal,
             warnings,
             is_failing: false,
             lock,
-        })
+        };
+        data.warn_if_records_are_elsewhere();
+        Ok(data)
+    }
+
+    /// Tells the user how to move the records of another network here, if this one has none.
+    fn warn_if_records_are_elsewhere(&mut self) {
+        let has_held_records = Prefix::WITH_VALUES.iter().any(|prefix| self.cache_path(*prefix).exists());
+        if has_held_records || !self.records.by_key.is_empty() {
+            return;
+        }
+
+        let has_records = |path: &PathBuf| {
+            load_journal(path).is_ok_and(|contents| contents.is_some_and(|found| !found.records.by_key.is_empty()))
+        };
+        let journals = layout::journals(&self.dir).filter(has_records);
+        let newest = journals.max_by_key(|path| path.metadata().and_then(|metadata| metadata.modified()).ok());
+        let name = newest.as_deref().and_then(Path::file_name).map(|name| name.display().to_string());
+
+        let mut renames = Vec::from_iter(name.map(|name| (name, Prefix::Records.file_name(self.network.hash()))));
+        renames.extend(layout::held_renames(&self.dir, &self.cache_hash));
+        if !renames.is_empty() {
+            self.warnings.push(Warning::Data(DataWarning::OtherNetwork { dir: display_path(&self.dir), renames }));
+        }
     }
 
     /// Returns whether `path` leads to one of the files that a node keeps in the data directory `dir`.
     pub fn uses_file(dir: &Path, path: &Path) -> bool {
         let target = files::canonical_path(path);
-        let name = target.as_deref().and_then(Path::file_name).and_then(|name| name.to_str());
-        let cache_name = name.filter(|name| {
-            [HELD_RECORDS_PREFIX, TOMBSTONES_PREFIX, PEERS_PREFIX]
-                .iter()
-                .any(|prefix| cache::is_file_name(prefix, name))
-        });
-        let mut names = [IDENTITY_FILE, LOCK_FILE, JOURNAL_FILE, NEXT_JOURNAL_FILE].into_iter().chain(cache_name);
+        let name = target.as_deref().and_then(Path::file_name).map(|name| name.display().to_string());
+        let hashed = name.into_iter().chain(layout::file_names(dir)).filter(|name| Prefix::parse(name).is_some());
+        let mut names =
+            [IDENTITY_FILE, LOCK_FILE, JOURNAL_FILE, "records.next"].map(str::to_owned).into_iter().chain(hashed);
         names.any(|name| files::is_same_regular_file(path, &dir.join(name)))
     }
 
@@ -340,7 +339,7 @@ impl DataDir {
         let target = files::canonical_path(path);
         let dir = target.as_deref().and_then(Path::parent);
         dir.is_some_and(|dir| {
-            [LOCK_FILE, JOURNAL_FILE].iter().all(|name| dir.join(name).is_file()) && Self::uses_file(dir, path)
+            dir.join(LOCK_FILE).is_file() && layout::journals(dir).next().is_some() && Self::uses_file(dir, path)
         })
     }
 
@@ -351,33 +350,24 @@ impl DataDir {
 
     /// Returns the path of the journal.
     pub fn journal_path(&self) -> PathBuf {
-        self.dir.join(JOURNAL_FILE)
+        self.journal_path.clone()
     }
 
-    /// Returns the file with the records that the node holds for other peers of `network`.
-    pub fn held_records_file(&self, network: &Network<'_>) -> CacheFile<HeldRecord> {
-        CacheFile::new(&self.dir, HELD_RECORDS_PREFIX, network)
+    /// Returns the file with the records that the node holds for other peers.
+    pub fn held_records_file(&self) -> CacheFile<HeldRecord> {
+        CacheFile::new(self.cache_path(Prefix::Held))
     }
 
-    pub fn tombstones_file(&self, network: &Network<'_>) -> CacheFile<SavedTombstone> {
-        CacheFile::new(&self.dir, TOMBSTONES_PREFIX, network)
+    pub fn tombstones_file(&self) -> CacheFile<SavedTombstone> {
+        CacheFile::new(self.cache_path(Prefix::Dropped))
     }
 
-    /// Returns the file with the peers that the node knows in `network`.
-    pub fn peers_file(&self, network: &Network<'_>) -> CacheFile<SavedPeer> {
-        CacheFile::new(&self.dir, PEERS_PREFIX, network)
+    pub fn peers_file(&self) -> CacheFile<SavedPeer> {
+        CacheFile::new(self.cache_path(Prefix::Peers))
     }
 
-    /// Checks that all records fit into a store with the given capacity.
-    ///
-    /// # Errors
-    /// Returns an error if there are more than `limit` values, or more than `limit` provided keys.
-    pub fn check_capacity(&self, limit: usize) -> Result<(), Error> {
-        let count = self.records.count(RecordKind::Value).max(self.records.count(RecordKind::Provider));
-        if count > limit {
-            return Err(Error::TooManyRecords { path: self.dir.clone(), count, limit });
-        }
-        Ok(())
+    fn cache_path(&self, prefix: Prefix) -> PathBuf {
+        self.dir.join(prefix.file_name(&self.cache_hash))
     }
 
     /// Returns the warnings that have accumulated since the last call.
@@ -557,7 +547,7 @@ impl DataDir {
         }
 
         let has_contents = on_disk.is_some_and(|metadata| metadata.len() > 0);
-        let backup = if has_contents { Some(back_up_journal(&self.dir, "replaced")?) } else { None };
+        let backup = if has_contents { Some(back_up(&path, "replaced")?) } else { None };
         self.rewrite_journal()?;
 
         let warning = DataWarning::Replaced { file: display_path(&path), aside: backup.as_deref().map(display_path) };
@@ -578,9 +568,88 @@ impl DataDir {
     }
 
     fn rewrite_journal(&mut self) -> io::Result<()> {
-        self.journal = JournalFile::create(&self.dir, &self.records, Some(&mut self.journal.file))?;
+        self.journal =
+            JournalFile::create(&self.journal_path, self.network.hash(), &self.records, Some(&mut self.journal.file))?;
         self.compaction_threshold = compaction_threshold(self.journal.length);
         Ok(())
+    }
+}
+
+fn lock_dir(dir: &Path, owner: &LockOwner, lock_file: LockFn) -> Result<DirLock, Error> {
+    let io_error = |source| Error::Io { path: dir.to_owned(), source };
+    let path = dir.join(LOCK_FILE);
+    if lock::has_other_contents(&path) && layout::journals(dir).next().is_none() {
+        return Err(Error::ForeignLock(path));
+    }
+
+    create_private_dir(dir).map_err(io_error)?;
+    DirLock::acquire(&path, owner, lock_file).map_err(|error| match error {
+        LockError::Held(owner) => Error::InUse { dir: dir.to_owned(), owner },
+        LockError::Io(source) => io_error(source),
+    })
+}
+
+/// Returns the path and the contents of a network's journal. A hash in a name outranks the one in the header, so that
+/// renaming a file moves its records.
+fn select_journal(
+    dir: &Path,
+    network: &Network,
+    warnings: &mut Vec<Warning>,
+) -> Result<(PathBuf, JournalContents), Error> {
+    let own_path = dir.join(Prefix::Records.file_name(network.hash()));
+    if let Some(contents) = load_journal(&own_path)? {
+        return Ok((own_path, contents));
+    }
+
+    let path = dir.join(JOURNAL_FILE);
+    let Some(contents) = load_journal(&path)? else {
+        warn_if_rotated(dir, &own_path, warnings);
+        warn_if_rotated(dir, &path, warnings);
+        return Ok((path, JournalContents::default()));
+    };
+    let last_saved = || layout::caches_newest_first(dir).into_iter().next().map(|(_, hash)| hash);
+    let Some(other) = contents.network.clone().or_else(last_saved).filter(|hash| !network.has_hash(hash)) else {
+        return Ok((path, contents));
+    };
+
+    // This run will save files that are newer, so the journal must remember its network by itself.
+    if contents.network.is_none() {
+        repair_journal(&path, &other, &contents, warnings)
+            .map_err(|source| Error::Io { path: dir.to_owned(), source })?;
+    }
+    warn_if_rotated(dir, &own_path, warnings);
+    Ok((own_path, JournalContents::default()))
+}
+
+/// Reads a journal. Returns `None` if it does not exist.
+fn load_journal(path: &Path) -> Result<Option<JournalContents>, Error> {
+    match File::open(path).and_then(read_journal) {
+        Ok(Some(contents)) => Ok(Some(contents)),
+        Ok(None) => Err(Error::NewerVersion(path.to_owned())),
+        Err(error) if error.kind() == ErrorKind::NotFound => Ok(None),
+        Err(source) => Err(Error::Io { path: path.parent().unwrap_or(path).to_owned(), source }),
+    }
+}
+
+/// Replaces a journal with its readable contents, and keeps the original if it is damaged.
+fn repair_journal(
+    path: &Path,
+    network: &str,
+    contents: &JournalContents,
+    warnings: &mut Vec<Warning>,
+) -> io::Result<JournalFile> {
+    if let Some(line) = contents.first_damaged_line {
+        let aside = display_path(&back_up(path, "damaged")?);
+        warnings.push(Warning::Data(DataWarning::Damaged { file: display_path(path), line, aside }));
+    }
+    JournalFile::create(path, network, &contents.records, None)
+}
+
+/// Warns if a file looks like a missing journal after log rotation has renamed it.
+fn warn_if_rotated(dir: &Path, journal: &Path, warnings: &mut Vec<Warning>) {
+    let name = journal.file_name().unwrap_or_default().display().to_string();
+    if let Some(found) = layout::file_names(dir).filter(|other| other.starts_with(&name)).min() {
+        warnings.push(Warning::Data(DataWarning::Missing { file: display_path(journal), found }));
     }
 }
 
@@ -609,13 +678,13 @@ impl JournalFile {
     }
 
     /// Atomically replaces the journal with a compact one. `old_file` is the handle of the old journal, if it is open.
-    fn create(dir: &Path, records: &SavedRecords, old_file: Option<&mut File>) -> io::Result<Self> {
+    fn create(path: &Path, network: &str, records: &SavedRecords, old_file: Option<&mut File>) -> io::Result<Self> {
         // A process that was killed in this function may have left the temporary file behind.
-        let next_path = dir.join(NEXT_JOURNAL_FILE);
+        let next_path = path.with_extension("next");
         remove_if_present(&next_path)?;
 
         let mut contents = Vec::new();
-        for entry in records.to_entries() {
+        for entry in records.to_entries(network) {
             contents.extend(entry.encode()?);
         }
 
@@ -626,21 +695,19 @@ impl JournalFile {
             return Err(error);
         }
 
-        let path = dir.join(JOURNAL_FILE);
-        let mut rename_result = fs::rename(&next_path, &path);
+        let mut rename_result = fs::rename(&next_path, path);
         // On some file systems, Windows cannot replace a file that is open. Overwriting the old handle closes it.
         if cfg!(windows)
             && rename_result.is_err()
             && let Some(old_file) = old_file
         {
             *old_file = file.try_clone()?;
-            rename_result = fs::rename(&next_path, &path);
-            *old_file = files::open_append(&path, PRIVATE_FILE_MODE, WRITE_TIMEOUT)?;
+            rename_result = fs::rename(&next_path, path);
+            *old_file = files::open_append(path, PRIVATE_FILE_MODE, WRITE_TIMEOUT)?;
         }
         rename_result?;
 
-        #[cfg(unix)]
-        sync_dir(dir)?;
+        sync_parent(path)?;
         Ok(Self { file, length: contents.len() as u64 })
     }
 
@@ -670,6 +737,7 @@ impl JournalFile {
 /// The result of reading a journal.
 #[derive(Default)]
 struct JournalContents {
+    network: Option<String>,
     records: SavedRecords,
     first_damaged_line: Option<u64>,
     /// The number of bytes read, or `None` if the last line is incomplete.
@@ -708,9 +776,10 @@ fn read_journal(file: File) -> io::Result<Option<JournalContents>> {
         has_newline = line.ends_with(b"\n");
 
         match serde_json::from_slice(line.strip_prefix(UTF8_BOM).unwrap_or(&line)) {
-            Ok(JournalEntry::Header { version }) if version > FORMAT_VERSION => return Ok(None),
+            Ok(JournalEntry::Header { version, .. }) if version > FORMAT_VERSION => return Ok(None),
+            Ok(JournalEntry::Header { network, .. }) => contents.network = contents.network.or(network),
             Ok(entry) => {
-                if is_first_line && !matches!(entry, JournalEntry::Header { .. }) {
+                if is_first_line {
                     contents.first_damaged_line = Some(line_number);
                 }
                 contents.records.apply(entry);
@@ -741,10 +810,10 @@ fn create_private_dir(dir: &Path) -> io::Result<()> {
     builder.recursive(true).create(dir)
 }
 
-/// Makes a rename in `dir` durable, if the file system supports syncing directories.
+/// Makes the creation or renaming of `path` durable, if the file system supports syncing directories.
 #[cfg(unix)]
-fn sync_dir(dir: &Path) -> io::Result<()> {
-    match files::sync(&File::open(dir)?, File::sync_all) {
+fn sync_parent(path: &Path) -> io::Result<()> {
+    match files::sync(&File::open(path.with_file_name("."))?, File::sync_all) {
         // On macOS, this error has no `ErrorKind`.
         Err(error) if rustix::io::Errno::from_io_error(&error) == Some(rustix::io::Errno::NOTSUP) => Ok(()),
         Err(error) if matches!(error.kind(), ErrorKind::InvalidInput | ErrorKind::Unsupported) => Ok(()),
@@ -752,25 +821,24 @@ fn sync_dir(dir: &Path) -> io::Result<()> {
     }
 }
 
-/// Preserves the journal as `records.REASON-N.jsonl` before it is replaced, and returns that path.
-fn back_up_journal(dir: &Path, reason: &str) -> io::Result<PathBuf> {
-    let journal = dir.join(JOURNAL_FILE);
+#[cfg(not(unix))]
+#[expect(clippy::unnecessary_wraps, reason = "it can fail on Unix")]
+fn sync_parent(_path: &Path) -> io::Result<()> {
+    Ok(())
+}
+
+/// Preserves `NAME.jsonl` as `NAME.REASON-N.jsonl` before it is replaced, and returns that path.
+fn back_up(path: &Path, reason: &str) -> io::Result<PathBuf> {
     let backup = (1..u32::MAX)
-        .map(|number| dir.join(format!("records.{reason}-{number}.jsonl")))
+        .map(|number| path.with_extension(format!("{reason}-{number}.jsonl")))
         .find(|path| !path.exists())
         .expect("a directory has fewer than 2^32 files");
 
     // Not all file systems support hard links.
-    if fs::hard_link(&journal, &backup).is_err() {
-        fs::copy(&journal, &backup)?;
+    if fs::hard_link(path, &backup).is_err() {
+        fs::copy(path, &backup)?;
     }
     Ok(backup)
-}
-
-/// Returns the name of a file that looks like the journal after log rotation has renamed it.
-fn find_rotated_journal(dir: &Path) -> Option<String> {
-    let names = fs::read_dir(dir).ok()?.filter_map(|entry| entry.ok()?.file_name().into_string().ok());
-    names.filter(|name| name.starts_with(JOURNAL_FILE)).min()
 }
 
 fn display_path(path: &Path) -> String {

@@ -3,7 +3,6 @@
 use std::{
     net::{IpAddr, Ipv6Addr, SocketAddr, UdpSocket},
     path::PathBuf,
-    sync::Arc,
     time::Duration,
 };
 
@@ -13,7 +12,6 @@ use clap::{
     error::ErrorKind,
 };
 use libp2p::{identity::Keypair, multiaddr::Protocol};
-use parking_lot::Mutex;
 
 use super::{
     Arguments,
@@ -30,7 +28,7 @@ use super::{
 use crate::{certificate::CertificateFiles, identity, lifecycle::Error, stderr::print_message};
 use kadscope_engine::{
     command::ModeChoice,
-    data::{DataDir, LockOwner},
+    data::LockOwner,
     demo::{self, ChosenIds, IdsError},
     dht::{AddressScope, MAX_K, Multiaddr, agent},
     event::{MdnsOffReason, Warning},
@@ -371,22 +369,16 @@ impl Options {
 
     /// Opens the data folder on behalf of `user` and loads the identity file. Both are created if they do not exist.
     pub(super) fn into_node_session(self, user: &LockOwner) -> Result<session::Config, Error> {
-        let data = self.data.as_deref().map(|folder| DataDir::open(folder, user)).transpose()?;
-        let key_path = self.identity.clone().or(data.as_ref().map(DataDir::identity_path));
-        let keypair = match &key_path {
-            Some(path) => identity::load_or_create(path)?,
-            None => Keypair::generate_ed25519(),
-        };
+        let folder = self.data.clone();
+        let key_path = self.identity.clone();
+        let mut node = self.into_node_config(Keypair::generate_ed25519());
+        let data = folder.map(|folder| node.open_data(&folder, user)).transpose()?;
 
-        let mut node = self.into_node_config(keypair);
-        if let Some(path) = key_path
-            && identity::is_world_readable(&path)
-        {
-            node.warnings.push(Warning::KeyReadable { file: path.display().to_string() });
-        }
-        if let Some(data) = data {
-            data.check_capacity(node.max_records)?;
-            node.data = Some(Arc::new(Mutex::new(data)));
+        if let Some(path) = key_path.or_else(|| Some(data?.lock().identity_path())) {
+            node.identity = identity::load_or_create(&path)?;
+            if identity::is_world_readable(&path) {
+                node.warnings.push(Warning::KeyReadable { file: path.display().to_string() });
+            }
         }
         Ok(session::Config::Node(node))
     }

@@ -1,9 +1,7 @@
 //! The files in which a node saves what it has learned from the network: the records that it holds for other peers,
 //! the versions of the values that it has dropped, and the peers of its routing table.
 //!
-//! Unlike the journal, these files are expendable. Each one is a snapshot that is replaced as a whole, and consists of
-//! a header line and one JSON line per entry. Their names contain a hash of the network, so that a node that is started
-//! in another network neither uses nor overwrites them.
+//! Each file is a snapshot that is replaced as a whole, and consists of a header line and one JSON line per entry.
 
 use std::{
     fs::{self, File},
@@ -13,10 +11,9 @@ use std::{
     time::{Duration, SystemTime},
 };
 
-use data_encoding::HEXLOWER;
 use serde::{Deserialize, Deserializer, Serialize, de::DeserializeOwned};
-use sha2::{Digest as _, Sha256};
 
+use super::{back_up, display_path};
 use crate::{
     dht::{Digest, Multiaddr, PeerId, Stamp, Version, field, parse_address},
     encoding::MAX_LINE_BYTES,
@@ -28,24 +25,6 @@ use crate::{
 
 /// The version of the format. Future versions must start with a line that has a higher `version`.
 const FORMAT_VERSION: u32 = 1;
-/// The number of bytes of the network's hash that a file name contains.
-const NETWORK_HASH_BYTES: usize = 6;
-
-/// The settings that determine which network a node belongs to.
-#[derive(Debug)]
-pub struct Network<'a> {
-    /// The argument of `--network`.
-    pub name: Option<&'a str>,
-    pub protocol: &'a str,
-    pub swarm_key_fingerprint: Option<String>,
-}
-
-impl Network<'_> {
-    fn hash(&self) -> String {
-        let settings = serde_json::json!([self.name, self.protocol, self.swarm_key_fingerprint]);
-        HEXLOWER.encode(&Sha256::digest(settings.to_string())[..NETWORK_HASH_BYTES])
-    }
-}
 
 /// A record that a node holds for another peer.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
@@ -131,8 +110,8 @@ pub struct CacheFile<T> {
 }
 
 impl<T: Serialize + DeserializeOwned> CacheFile<T> {
-    pub(super) fn new(dir: &Path, prefix: &str, network: &Network<'_>) -> Self {
-        Self { path: dir.join(format!("{prefix}-{}.jsonl", network.hash())), entry_type: PhantomData }
+    pub(super) fn new(path: PathBuf) -> Self {
+        Self { path, entry_type: PhantomData }
     }
 
     pub fn exists(&self) -> bool {
@@ -143,33 +122,24 @@ impl<T: Serialize + DeserializeOwned> CacheFile<T> {
     /// has been set back further. A missing file has no entries.
     ///
     /// # Errors
-    /// Returns a warning if some or all of the file cannot be read.
+    /// Returns a warning if some or all of the file cannot be read. It is then kept as a backup.
     pub fn read(&self, visit: impl FnMut(T, Duration)) -> Result<(), DataWarning> {
         match self.read_entries(visit) {
             Err(ReadError::Io(error)) if error.kind() == ErrorKind::NotFound => Ok(()),
             Err(error) => {
-                Err(DataWarning::CacheUnreadable { file: self.path.display().to_string(), reason: error.to_string() })
+                let backup = self.exists().then(|| back_up(&self.path, "damaged").ok()).flatten();
+                let aside = backup.as_deref().map(display_path);
+                Err(DataWarning::CacheUnreadable { file: display_path(&self.path), reason: error.to_string(), aside })
             }
             Ok(()) => Ok(()),
         }
     }
 
     fn read_entries(&self, mut visit: impl FnMut(T, Duration)) -> Result<(), ReadError> {
-        // Opening a pipe would block.
-        if !fs::metadata(&self.path)?.is_file() {
-            return Err(ReadError::NotAFile);
-        }
-
-        let mut reader = BufReader::new(File::open(&self.path)?);
-        let mut line = Vec::new();
-        read_line(&mut reader, &mut line)?;
-        let saved_at = match serde_json::from_slice(&line) {
-            Ok(Header { version, .. }) if version > FORMAT_VERSION => return Err(ReadError::NewerVersion),
-            Ok(Header { saved_at: Some(saved_at), .. }) => saved_at,
-            _ => return Err(ReadError::Damaged(1)),
-        };
+        let (mut reader, saved_at) = open(&self.path)?;
         let age = time_of_day::now().duration_since(saved_at).unwrap_or_default();
 
+        let mut line = Vec::new();
         let mut first_damaged_line = None;
         let mut line_number = 1;
         while read_line(&mut reader, &mut line)? > 0 {
@@ -225,10 +195,26 @@ impl<T: Serialize + DeserializeOwned> CacheFile<T> {
     }
 }
 
-/// Returns whether `name` is that of a file with this prefix, for any network.
-pub(super) fn is_file_name(prefix: &str, name: &str) -> bool {
-    let hash = name.strip_prefix(prefix).and_then(|rest| rest.strip_prefix('-')?.strip_suffix(".jsonl"));
-    hash.is_some_and(|hash| HEXLOWER.decode(hash.as_bytes()).is_ok_and(|bytes| bytes.len() == NETWORK_HASH_BYTES))
+/// Returns the time in a file's header.
+pub(super) fn saved_at(path: &Path) -> Option<SystemTime> {
+    open(path).ok().map(|(_, saved_at)| saved_at)
+}
+
+/// Opens a file, and reads the time in its header.
+fn open(path: &Path) -> Result<(BufReader<File>, SystemTime), ReadError> {
+    // Opening a pipe would block.
+    if !fs::metadata(path)?.is_file() {
+        return Err(ReadError::NotAFile);
+    }
+
+    let mut reader = BufReader::new(File::open(path)?);
+    let mut line = Vec::new();
+    read_line(&mut reader, &mut line)?;
+    match serde_json::from_slice(&line) {
+        Ok(Header { version, .. }) if version > FORMAT_VERSION => Err(ReadError::NewerVersion),
+        Ok(Header { saved_at: Some(saved_at), .. }) => Ok((reader, saved_at)),
+        _ => Err(ReadError::Damaged(1)),
+    }
 }
 
 /// Replaces the contents of `line` with the next line, and returns its length.
@@ -250,8 +236,6 @@ mod tests {
 
     use super::*;
 
-    const NETWORK: Network<'_> = Network { name: None, protocol: "/ipfs/kad/1.0.0", swarm_key_fingerprint: None };
-
     fn saved_peer(address: Multiaddr) -> SavedPeer {
         SavedPeer { peer: PeerId::random(), addresses: vec![address] }
     }
@@ -262,17 +246,10 @@ mod tests {
         (entries, result)
     }
 
-    /// The data directories of users depend on this name.
-    #[test]
-    fn file_name_is_stable() {
-        let file = CacheFile::<SavedPeer>::new(Path::new(""), "peers", &NETWORK);
-        assert_eq!(file.path, Path::new("peers-0132857e2d09.jsonl"));
-    }
-
     #[test]
     fn interrupted_write_keeps_the_old_file() {
         let dir = tempfile::tempdir().expect("failed to create a temp dir");
-        let file = CacheFile::new(dir.path(), "peers", &NETWORK);
+        let file = CacheFile::new(dir.path().join("peers.jsonl"));
         let old = saved_peer(Protocol::Memory(1).into());
         file.write(SystemTime::now(), [Ok(old.clone())].into_iter()).expect("the directory is writable");
 
@@ -285,7 +262,7 @@ mod tests {
     #[test]
     fn hostile_addresses_do_not_damage_the_file() {
         let dir = tempfile::tempdir().expect("failed to create a temp dir");
-        let file = CacheFile::new(dir.path(), "peers", &NETWORK);
+        let file = CacheFile::new(dir.path().join("peers.jsonl"));
         let unparsable = saved_peer(Protocol::Dns("a/b\n".into()).into());
         let oversized = saved_peer(Protocol::Dns("a".repeat(MAX_LINE_BYTES).into()).into());
         let entries = [Ok(oversized), Ok(unparsable.clone())];
@@ -297,7 +274,7 @@ mod tests {
     #[test]
     fn newer_version_is_not_read() {
         let dir = tempfile::tempdir().expect("failed to create a temp dir");
-        let file = CacheFile::new(dir.path(), "peers", &NETWORK);
+        let file = CacheFile::new(dir.path().join("peers.jsonl"));
         let contents = format!("{{\"version\":2}}\n{{\"peer\":\"{}\",\"addresses\":[]}}\n", PeerId::random());
         fs::write(&file.path, contents).expect("the directory is writable");
 

@@ -3,7 +3,7 @@
 use std::{
     fmt,
     fs::{self, File},
-    io::{self, Seek as _, Write as _},
+    io::{self, BufReader, Seek as _, Write as _},
     path::{Path, absolute},
     process, thread,
     time::{Duration, Instant},
@@ -133,7 +133,12 @@ impl DirLock {
     }
 }
 
+/// Returns whether `path` is a file that is neither empty nor a description of a process.
+pub(super) fn has_other_contents(path: &Path) -> bool {
+    let is_filled = fs::metadata(path).is_ok_and(|metadata| metadata.is_file() && metadata.len() > 0);
+    is_filled && read_owner(path).is_none()
+}
+
 fn read_owner(path: &Path) -> Option<LockOwner> {
-    let json = fs::read(path).ok()?;
-    serde_json::from_slice(&json).ok()
+    serde_json::from_reader(BufReader::new(File::open(path).ok()?)).ok()
 }

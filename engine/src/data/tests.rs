@@ -10,13 +10,22 @@ fn owner() -> LockOwner {
     LockOwner::current_process("kadscope serve", Some(Path::new("/run/kadscope/socket")))
 }
 
+fn network() -> Network {
+    Network::new(None, crate::dht::PROTOCOL, None)
+}
+
+fn try_open(dir: &Path) -> Result<DataDir, Error> {
+    DataDir::open(dir, &owner(), network(), Discovery::Named)
+}
+
 fn open(dir: &Path) -> DataDir {
-    DataDir::open(dir, &owner()).expect("the directory can be opened")
+    try_open(dir).expect("the directory can be opened")
 }
 
 /// Opens a directory as if its file system did not support locks.
 fn open_without_locks(dir: &Path) -> DataDir {
-    DataDir::open_with_lock(dir, &owner(), |_| Ok(false)).expect("the directory can be opened")
+    let lock = lock_dir(dir, &owner(), |_| Ok(false)).expect("the directory is writable");
+    DataDir::open_locked(dir, lock, network(), Discovery::Named).expect("the directory can be opened")
 }
 
 /// Returns the kind, key and value of every record.
@@ -128,7 +137,7 @@ fn newer_version_is_rejected_and_left_unchanged() {
     let dir = tempfile::tempdir().expect("a temporary directory");
     let text = "{\"event\":\"data\",\"version\":2,\"more\":{}}\n{\"event\":\"unknown\"}\n";
     fs::write(dir.path().join(JOURNAL_FILE), text).expect("the file is writable");
-    let message = DataDir::open(dir.path(), &owner()).expect_err("is refused").to_string();
+    let message = try_open(dir.path()).expect_err("is refused").to_string();
     assert!(message.contains("newer version"), "{message}");
     assert_eq!(fs::read_to_string(dir.path().join(JOURNAL_FILE)).expect("the file exists"), text);
 }
@@ -137,7 +146,7 @@ fn newer_version_is_rejected_and_left_unchanged() {
 fn directory_is_locked_while_open() {
     let dir = tempfile::tempdir().expect("a temporary directory");
     let first = open(dir.path());
-    let message = DataDir::open(dir.path(), &owner()).expect_err("is in use").to_string();
+    let message = try_open(dir.path()).expect_err("is in use").to_string();
 
     let pid = std::process::id();
     let dir_name = dir.path().display();
@@ -315,11 +324,14 @@ fn version_1_is_read() {
 
     let golden = fs::read_to_string(golden).expect("the file exists");
     let written = fs::read_to_string(data.journal_path()).expect("the file exists");
-    // Only the version of each value has been added, which older releases skip.
+    // Only the network and the version of each value have been added, which older releases skip.
     let without_version = |line: &str| match line.split_once(r#"},"version":"#) {
         Some((fields, _)) => format!("{fields}}}}}"),
         None => line.to_owned(),
     };
-    assert!(written.lines().map(without_version).all(|line| golden.lines().any(|old| old == line)), "{written}");
+    assert!(
+        written.lines().skip(1).map(without_version).all(|line| golden.lines().any(|old| old == line)),
+        "{written}"
+    );
     assert_eq!(data.version(&greeting), Version(1_767_225_601_000));
 }

@@ -2,7 +2,7 @@
 
 use crate::{
     dht::{Key, name::display_key},
-    format::{inflect, pluralize, preview_value},
+    format::{inflect, preview_value},
 };
 
 /// A problem with the directory given by `--data`.
@@ -61,11 +61,12 @@ pub enum DataWarning {
     },
     /// A file with other peers' records or with known peers cannot be read, in whole or in part.
     #[error(
-        "cannot restore everything from {file}: {reason}. The file will be replaced. This node's own records are not \
-         affected"
+        "cannot restore everything from {file}: {reason}. The file will be replaced{}. This node's own records are \
+         not affected",
+        .aside.as_ref().map(|aside| format!(", and a copy is kept as {aside}")).unwrap_or_default()
     )]
     #[strum(serialize = "cache_unreadable")]
-    CacheUnreadable { file: String, reason: String },
+    CacheUnreadable { file: String, reason: String, aside: Option<String> },
     /// A file with other peers' records or with known peers cannot be written.
     #[error(
         "cannot write {file}: {reason}. Until that is fixed, a restart may lose known peers and the records that this \
@@ -73,11 +74,16 @@ pub enum DataWarning {
     )]
     #[strum(serialize = "cache_not_written")]
     CacheNotWritten { file: String, reason: String },
-    /// The store has no room for some of the saved records of other peers.
+    /// The directory has no records for this network, but has some for another.
     #[error(
-        "dropped {} of other peers, because the data directory has more than --max-records {limit} allows",
-        pluralize(*.count, "saved record")
+        "{dir} has records only for another network, so check --network, --protocol, --swarm-key and --peer. To move \
+         them to this network, stop the node and rename {}",
+        .renames.iter().map(|(old, new)| format!("{old} to {new}")).collect::<Vec<_>>().join(", ")
     )]
-    #[strum(serialize = "cache_over_limit")]
-    CacheOverLimit { count: usize, limit: usize },
+    #[strum(serialize = "data_other_network")]
+    OtherNetwork {
+        dir: String,
+        /// The present and the new name of each file.
+        renames: Vec<(String, String)>,
+    },
 }

@@ -19,6 +19,7 @@ pub const MDNS_GRACE_PERIOD: Duration = Duration::from_secs(60);
 pub enum MdnsOffReason {
     NamedPeers,
     Loopback,
+    SavedNetwork,
 }
 
 impl fmt::Display for MdnsOffReason {
@@ -26,6 +27,9 @@ impl fmt::Display for MdnsOffReason {
         let (cause, remedy) = match self {
             Self::NamedPeers => ("you have named peers", "To merge their network with the local one, add --mdns"),
             Self::Loopback => ("this node listens only on loopback", "To join the local network, add --mdns"),
+            Self::SavedNetwork => {
+                ("the data directory was last used without it", "To join the local network instead, add --mdns")
+            }
         };
         write!(f, "mDNS is off because {cause}. {remedy}")
     }

@@ -422,9 +422,12 @@ impl Warning {
                 old: peer(),
                 new: PeerId::from_bytes(&[0, 1, 8]).expect("an identity multihash"),
             },
-            Self::Data(DataWarning::CacheUnreadable { file: file(), reason: reason() }),
+            Self::Data(DataWarning::CacheUnreadable { file: file(), reason: reason(), aside: None }),
             Self::Data(DataWarning::CacheNotWritten { file: file(), reason: reason() }),
-            Self::Data(DataWarning::CacheOverLimit { count: 7, limit: 1_024 }),
+            Self::Data(DataWarning::OtherNetwork {
+                dir: "data".to_owned(),
+                renames: vec![("records.jsonl".to_owned(), "records-0132857e2d09.jsonl".to_owned())],
+            }),
             Self::NotReachable {
                 addresses: vec!["/ip4/5.6.7.8/tcp/4001".parse().expect("a multiaddr")],
                 should_be_client: true,

@@ -9,7 +9,7 @@ use std::{
     time::{Duration, Instant},
 };
 
-use libp2p::kad::{RecordKey, store};
+use libp2p::kad::RecordKey;
 use tokio::{
     sync::mpsc::{self, OwnedPermit},
     task::{JoinHandle, spawn_blocking},
@@ -76,9 +76,9 @@ impl Cache {
     /// Returns `None` if the node has no data directory.
     pub(super) fn new(config: &Config) -> Option<Self> {
         let data = config.data.clone()?;
-        let records_file = data.lock().held_records_file(&config.network());
-        let tombstones_file = data.lock().tombstones_file(&config.network());
-        let peers_file = data.lock().peers_file(&config.network());
+        let records_file = data.lock().held_records_file();
+        let tombstones_file = data.lock().tombstones_file();
+        let peers_file = data.lock().peers_file();
         Some(Self {
             data,
             records_file,
@@ -95,17 +95,8 @@ impl Cache {
     /// Adds the saved records to the store, which must already have this node's own, and returns the saved peers.
     pub(super) fn restore(&mut self, ctx: &mut Context) -> Vec<SavedPeer> {
         let store = ctx.kad().store_mut();
-        let mut excess = 0;
         let tombstones_result = self.tombstones_file.read(|tombstone, age| store.restore_tombstone(&tombstone, age));
-        let records_result = self.records_file.read(|record, age| {
-            if let Err(store::Error::MaxRecords | store::Error::MaxProvidedKeys) = store.restore(record, age) {
-                excess += 1;
-            }
-        });
-        if excess > 0 {
-            ctx.warn(Warning::Data(DataWarning::CacheOverLimit { count: excess, limit: ctx.config.max_records }));
-        }
-
+        let records_result = self.records_file.read(|record, age| store.restore(record, age));
         let peers_result = self.peers_file.read(|peer, _| self.saved_peers.push(peer));
         for warning in [records_result, tombstones_result, peers_result].into_iter().filter_map(Result::err) {
             self.is_stale = true;

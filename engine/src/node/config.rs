@@ -1,6 +1,6 @@
 //! The configuration of a node.
 
-use std::{collections::HashSet, fmt, sync::Arc, time::Duration};
+use std::{collections::HashSet, fmt, path::Path, sync::Arc, time::Duration};
 
 use libp2p::{Multiaddr, identity::Keypair};
 use parking_lot::Mutex;
@@ -11,7 +11,7 @@ use super::{
 };
 use crate::{
     command::ModeChoice,
-    data::{SharedDataDir, cache::Network},
+    data::{self, DataDir, Discovery, LockOwner, Network, SharedDataDir},
     dht::{
         ALPHA, MAX_K, Mode, NodeEvent, PROTOCOL, PeerId, RECORD_TTL, REPLICATION_INTERVAL, REPROVIDE_INTERVAL,
         REPUBLISH, SessionInfo,
@@ -218,18 +218,32 @@ impl Config {
             && !self.mdns.is_on()
     }
 
-    /// Returns the settings that saved peers and records must have been saved under.
-    pub(super) fn network(&self) -> Network<'_> {
-        Network {
-            name: self.network_name.as_deref(),
-            protocol: &self.protocol,
-            swarm_key_fingerprint: self.security.swarm_key.as_ref().map(SwarmKey::fingerprint),
+    /// Opens the data directory for this node's network. Unless the settings choose between named peers and mDNS, the
+    /// node continues as it last ran there.
+    ///
+    /// # Errors
+    /// Returns an error if the directory cannot be used.
+    pub fn open_data(&mut self, dir: &Path, owner: &LockOwner) -> Result<SharedDataDir, data::Error> {
+        let fingerprint = self.security.swarm_key.as_ref().map(SwarmKey::fingerprint);
+        let network = Network::new(self.network_name.as_deref(), &self.protocol, fingerprint.as_deref());
+        let discovery = match self.mdns {
+            MdnsChoice::On => Discovery::Mdns,
+            _ if !self.peers.is_empty() => Discovery::Named,
+            MdnsChoice::OnByDefault => network.last_discovery(dir).unwrap_or(Discovery::Mdns),
+            MdnsChoice::OffByDefault(_) | MdnsChoice::Off => network.last_discovery(dir).unwrap_or(Discovery::Named),
+        };
+        if self.mdns == MdnsChoice::OnByDefault && discovery == Discovery::Named {
+            self.mdns = MdnsChoice::OffByDefault(MdnsOffReason::SavedNetwork);
         }
+
+        let data = Arc::new(Mutex::new(DataDir::open(dir, owner, network, discovery)?));
+        self.data = Some(data.clone());
+        Ok(data)
     }
 
     /// Returns whether the data directory has peers from an earlier run in the same network.
     pub fn has_saved_peers(&self) -> bool {
-        self.data.as_ref().is_some_and(|data| data.lock().peers_file(&self.network()).exists())
+        self.data.as_ref().is_some_and(|data| data.lock().peers_file().exists())
     }
 
     /// Returns how often records held for other peers are replicated.

@@ -132,11 +132,11 @@ impl Store {
     /// records are persisted there.
     pub(super) fn new(config: &Config) -> Result<Self> {
         let me = config.identity.public().to_peer_id();
-        // The `capacity` module enforces the limit on records.
+        // The `capacity` and `providers` modules enforce the limits.
         let memory_config = MemoryStoreConfig {
             max_records: usize::MAX,
             max_provided_keys: usize::MAX,
-            max_providers_per_key: config.k + 1,
+            max_providers_per_key: usize::MAX,
             ..MemoryStoreConfig::default()
         };
         let upkeep = config.policy.runs_upkeep.then(|| {
@@ -150,7 +150,8 @@ impl Store {
         let mut store = Self {
             me,
             max_remote_providers: config.k,
-            max_records: config.max_records,
+            // The limit only keeps new records out.
+            max_records: usize::MAX,
             rules: config.record_rules,
             record_ttl: config.record_ttl,
             memory: MemoryStore::with_config(me, memory_config),
@@ -171,6 +172,7 @@ impl Store {
             store.load_own_records(&data.lock())?;
             store.data = Some(data.clone());
         }
+        store.max_records = config.max_records;
         Ok(store)
     }
 

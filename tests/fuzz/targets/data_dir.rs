@@ -7,20 +7,21 @@
 use std::{fs, path::Path};
 
 use kadscope_engine::{
-    data::{DataDir, LockOwner, cache::Network},
+    data::{DataDir, Discovery, LockOwner, Network},
     dht::{Key, PROTOCOL},
     event::RecordKind,
 };
 use kadscope_fuzz::{reset_peer_names, sample_peer};
 use libfuzzer_sys::fuzz_target;
 
-const NETWORK: Network<'_> = Network { name: None, protocol: PROTOCOL, swarm_key_fingerprint: None };
-/// The names of the cache files contain the hash of [`NETWORK`].
+/// The names of the cache files contain the hash of the default network.
 const FILES: [&str; 4] =
     ["records.jsonl", "dropped-0132857e2d09.jsonl", "held-0132857e2d09.jsonl", "peers-0132857e2d09.jsonl"];
 
 fn open(dir: &Path) -> Result<DataDir, String> {
-    DataDir::open(dir, &LockOwner::current_process("serve", None)).map_err(|error| error.to_string())
+    let network = Network::new(None, PROTOCOL, None);
+    DataDir::open(dir, &LockOwner::current_process("serve", None), network, Discovery::Named)
+        .map_err(|error| error.to_string())
 }
 
 fn list_records(data: &DataDir) -> Vec<(RecordKind, Key, Vec<u8>)> {
@@ -36,11 +37,11 @@ fuzz_target!(|bytes: &[u8]| {
     }
     let Ok(data) = open(dir.path()) else { return };
 
-    let held_records = data.held_records_file(&NETWORK);
+    let held_records = data.held_records_file();
     assert!(held_records.exists(), "the names of the cache files have changed");
     let _ = held_records.read(|_, _| {});
-    let _ = data.tombstones_file(&NETWORK).read(|_, _| {});
-    let _ = data.peers_file(&NETWORK).read(|_, _| {});
+    let _ = data.tombstones_file().read(|_, _| {});
+    let _ = data.peers_file().read(|_, _| {});
     let records = list_records(&data);
     for (kind, key, _) in &records {
         data.last_sent(*kind, key, &sample_peer());
@@ -50,6 +51,6 @@ fuzz_target!(|bytes: &[u8]| {
 
     // Opening has rewritten the journal, which must not have lost or damaged anything.
     let mut reopened = open(dir.path()).expect("the rewritten journal should be valid");
-    assert_eq!(reopened.take_warnings(), []);
+    assert!(reopened.take_warnings().iter().all(|warning| warning.code() == "data_other_network"));
     assert_eq!(list_records(&reopened), records);
 });

@@ -100,6 +100,8 @@ fn log_must_not_be_a_file_that_kadscope_uses() {
         (&["--data", "data"], "data/identity"),
         (&["--data", "data"], "data/records.jsonl"),
         (&["--data", "data"], "data/held-0123456789ab.jsonl"),
+        (&["--data", "data"], "data/records-0123456789ab.jsonl"),
+        (&["--data", "data"], "data/received-old-0123456789ab.jsonl"),
         (&["--swarm-key", "swarm"], "swarm"),
         (&["--peer", "@peers"], "peers"),
         (&["--config", "config"], "config"),

@@ -106,3 +106,21 @@ fn brief_script_is_a_client_unless_it_shows_that_it_will_stay() {
         assert_contains(&node.wait_for(r#""event":"session""#), &format!(r#""mode":"{mode}""#));
     }
 }
+
+#[test]
+fn data_directory_continues_in_the_kind_of_network_that_it_was_last_used_in() {
+    let Some(lan) = create_lan(3) else { return };
+    let mut stranger = start_stranger(&lan, 2);
+    let server = Laptop::start(&lan, 3, &["--no-mdns", "--listen", "/ip4/0.0.0.0/tcp/4001"]);
+    server.wait_for("listening");
+    let dir = temp_dir();
+    let data = dir.path().display().to_string();
+    let run = |options: &[&str], lines: &[&str]| run_script(&lan, 1, &[&["--data", &data], options].concat(), lines).1;
+
+    assert_contains(&run(&[], &["closest a"]), "1 found");
+    assert_contains(&run(&["--peer", "10.99.0.3:4001"], &["put secret 1"]), "1 of 1 peer");
+    let output = run(&[], &["put secret 2", "mdns"]);
+    assert_contains(&output, "1 of 1 peer");
+    assert_contains(&output, "mDNS is off because the data directory was last used without it");
+    assert_not_contains(&stranger.run("records"), "secret");
+}

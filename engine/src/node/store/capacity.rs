@@ -49,15 +49,4 @@ impl Store {
         }
         Ok(())
     }
-
-    /// Checks that a peer's saved record fits. Own records do not count, because they may have been added to a full
-    /// store, and a restart must not drop anything for that.
-    pub(super) fn check_saved_record(&self, kind: RecordKind, key: &RecordKey) -> Result<()> {
-        let (count, error) = match kind {
-            RecordKind::Value => (self.value_infos.len() - self.own_values.len(), Error::MaxRecords),
-            RecordKind::Provider if self.provider_keys.contains(key) => return Ok(()),
-            RecordKind::Provider => (self.provider_keys.len() - self.memory.provided().len(), Error::MaxProvidedKeys),
-        };
-        if count < self.max_records { Ok(()) } else { Err(error) }
-    }
 }

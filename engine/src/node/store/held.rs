@@ -6,10 +6,7 @@ use std::{
 };
 
 use kadscope_tap::stored;
-use libp2p::kad::{
-    ProviderRecord, Record, RecordKey,
-    store::{RecordStore as _, Result},
-};
+use libp2p::kad::{ProviderRecord, Record, RecordKey, store::RecordStore as _};
 
 use super::{Role, Store, Tombstone, ValueInfo, describe_record};
 use crate::{
@@ -96,9 +93,8 @@ impl Store {
 
     /// Adds a record that was saved `age` ago. It never replaces or becomes one of this node's own records.
     ///
-    /// # Errors
-    /// Returns an error if the store is full.
-    pub(in crate::node) fn restore(&mut self, held: HeldRecord, age: Duration) -> Result<()> {
+    /// The limits of the store do not apply, because a start with other options must not delete anything.
+    pub(in crate::node) fn restore(&mut self, held: HeldRecord, age: Duration) {
         let remaining = held.expires_in.saturating_sub(age).min(self.record_ttl);
         let key = RecordKey::from(held.key);
         let expires = Some(Instant::now() + remaining);
@@ -111,33 +107,34 @@ impl Store {
         match held.contents {
             HeldContents::Value { value, publisher, sender, version } => {
                 if self.memory.get(&key).is_some() {
-                    return Ok(());
+                    return;
                 }
                 let stamp = Stamp::new(version.unwrap_or_else(|| self.estimate_version(held.expires_in, age)), &value);
                 if remaining.is_zero() {
                     self.add_tombstone(&key, stamp, RemovalReason::Expired, age.saturating_sub(held.expires_in));
-                    return Ok(());
+                    return;
                 }
                 let role = Role::Replica { sender: sender.or(publisher).unwrap_or(self.me) };
                 let record = Record { key: key.clone(), value, publisher, expires };
                 let stored = StoredRecord { how, ..describe_record(&record, sender) };
-                self.check_saved_record(RecordKind::Value, &key)?;
-                self.memory.put(record)?;
+                if self.memory.put(record).is_err() {
+                    return;
+                }
                 self.value_infos.insert(key, ValueInfo { stamp, role, published_expiry: None });
                 self.events.push(NodeEvent::RecordStored(Box::new(stored)));
             }
             HeldContents::Provider(SavedPeer { peer, addresses }) => {
-                if remaining.is_zero() || peer == self.me || !self.make_room_for_provider(&key, &peer) {
-                    return Ok(());
+                if remaining.is_zero() || peer == self.me {
+                    return;
                 }
                 let record = ProviderRecord { key: key.clone(), provider: peer, expires, addresses };
                 let stored = StoredProvider { how, ..stored::from_provider_record(&record, Some(peer)) };
-                self.check_saved_record(RecordKind::Provider, &key)?;
-                self.memory.add_provider(record)?;
+                if self.memory.add_provider(record).is_err() {
+                    return;
+                }
                 self.provider_keys.insert(key);
                 self.events.push(NodeEvent::ProviderAdded(Box::new(stored)));
             }
         }
-        Ok(())
     }
 }

@@ -12,8 +12,8 @@ use std::{
 };
 
 use kadscope_engine::{
-    data::{DataDir, LockOwner, SharedDataDir},
-    dht::{Cause, Kind, NodeEvent, PeerId},
+    data::{DataDir, Discovery, LockOwner, Network, SharedDataDir},
+    dht::{Cause, Kind, NodeEvent, PROTOCOL, PeerId},
     event::{Event, RecordKind},
     node,
     state::{Query, State},
@@ -38,7 +38,7 @@ use crate::common::{
 };
 
 const RECORDS_FILE: &str = "records.jsonl";
-/// The first line of the records file.
+/// The first line of a records file that does not name its network.
 const RECORDS_HEADER: &str = r#"{"event":"data","version":1}"#;
 const ONE_HOUR: Duration = Duration::from_secs(3_600);
 
@@ -64,8 +64,10 @@ fn reported_peer_id(data_dir: &Path, args: &[&str]) -> String {
 }
 
 /// Opens a data directory that is no longer in use.
-fn open_data(data_dir: &Path) -> DataDir {
-    DataDir::open(data_dir, &LockOwner::current_process("a test", None)).unwrap_or_else(|error| panic!("{error}"))
+pub(super) fn open_data(data_dir: &Path) -> DataDir {
+    let owner = LockOwner::current_process("a test", None);
+    DataDir::open(data_dir, &owner, Network::new(None, PROTOCOL, None), Discovery::Named)
+        .unwrap_or_else(|error| panic!("{error}"))
 }
 
 fn open_shared_data(data_dir: &Path) -> SharedDataDir {
@@ -560,14 +562,56 @@ fn unusable_data_directory_is_rejected() {
     fs::write(&file, "").expect("failed to create the file");
     assert_rejected(&file, &[], "cannot use the data directory");
 
-    // The directory has too many records.
-    let output = run_with_data(dir.path(), &["--ready", "0"], &["put a b", "put b b"]);
-    assert_contains(&combined_output(&output), "put a");
-    assert_rejected(
-        dir.path(),
-        &["--max-records", "1"],
-        "holds 2 of this node's records, which exceeds --max-records 1",
-    );
+    // Another program has a file named `lock` there.
+    let other = tempfile::tempdir().expect("failed to create a temp dir");
+    let lock = other.path().join("lock");
+    fs::write(&lock, "my own work").expect("failed to create the file");
+    assert_rejected(other.path(), &[], "lock was not written by kadscope");
+    assert_eq!(fs::read_to_string(&lock).expect("the file exists"), "my own work");
+    assert_eq!(fs::read_dir(other.path()).expect("the directory exists").count(), 1);
+}
+
+#[test]
+fn own_records_beyond_the_limit_are_loaded() {
+    let dir = tempfile::tempdir().expect("failed to create a temp dir");
+    write_records_file(dir.path(), &[put_line("a", "1"), put_line("b", "2")]);
+    let output = run_with_data(dir.path(), &["--ready", "0", "--max-records", "1"], &["get a", "get b"]);
+    assert!(output.status.success(), "{}", combined_output(&output));
+}
+
+#[test]
+fn each_network_has_its_own_records_until_the_user_moves_them() {
+    let dir = tempfile::tempdir().expect("failed to create a temp dir");
+    let run = |protocol, line| {
+        combined_output(&run_with_data(dir.path(), &["--ready", "0", "--protocol", protocol], &[line]))
+    };
+    run("/test/kad", "put price cheap");
+    let output = run("/prod/kad", "get price");
+    assert_contains(&output, "not ok: get price");
+    run("/prod/kad", "put price dear");
+    assert_contains(&run("/test/kad", "get price"), "cheap");
+    assert_contains(&run("/prod/kad", "get price"), "dear");
+
+    let advice = output.lines().find_map(|line| line.split_once("rename ")?.1.split_once(" to "));
+    let (old, new) = advice.unwrap_or_else(|| panic!("no advice in: {output}"));
+    assert_eq!(old, RECORDS_FILE);
+    fs::rename(dir.path().join(old), dir.path().join(new)).expect("the file exists");
+    assert_contains(&run("/prod/kad", "get price"), "cheap");
+}
+
+#[test]
+fn journal_without_a_network_belongs_to_that_of_the_newest_cache() {
+    let dir = tempfile::tempdir().expect("failed to create a temp dir");
+    write_records_file(dir.path(), &[put_line("color", "red")]);
+    for (hash, year) in [("0132857e2d09", 2002), ("ffffffffffff", 2001)] {
+        let header = format!("{{\"version\":1,\"saved_at\":\"{year}-01-01T00:00:00Z\"}}\n");
+        fs::write(dir.path().join(format!("peers-{hash}.jsonl")), header).expect("failed to write the file");
+    }
+
+    let get = |args: &[&str]| run_with_data(dir.path(), &[&["--ready", "0"], args].concat(), &["get color"]).status;
+    assert!(!get(&["--protocol", "/other/kad"]).success());
+    fs::remove_file(dir.path().join("peers-0132857e2d09.jsonl")).expect("the file exists");
+    assert!(get(&[]).success());
 }
 
 #[test]
@@ -606,5 +650,5 @@ fn put_fails_if_disk_is_full() {
     assert_contains(&output, "cannot use the data directory data: ");
     // The failed put left nothing between the header and the next record.
     let next_record = r#"{"event":"put","key":{"text":"small"},"value":{"text":"1"},"version":"#;
-    assert_contains(&output, &format!("{RECORDS_HEADER}\n{next_record}"));
+    assert_contains(&output, &format!("\"network\":\"0132857e2d09\"}}\n{next_record}"));
 }

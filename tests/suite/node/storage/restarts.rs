@@ -9,16 +9,16 @@ use std::{
 
 use kadscope_engine::{
     command::ModeChoice,
-    data::{DataDir, LockOwner, SharedDataDir},
+    data::{LockOwner, SharedDataDir},
     dht::{Failure, Kind, Multiaddr, NodeEvent, Version},
     event::Event,
     node::Config,
     state::{State, notices::NoticeKind},
 };
 use libp2p::identity::Keypair;
-use parking_lot::Mutex;
 use tempfile::TempDir;
 
+use super::data_dir::open_data;
 use crate::common::{
     NodeHarness,
     assertions::{assert_contains, assert_not_contains},
@@ -45,12 +45,11 @@ impl Machine {
 
     /// Starts the node on a new port.
     pub(super) async fn start(&mut self, configure: impl FnOnce(&mut Config)) -> NodeHarness {
-        let data = DataDir::open(self.dir.path(), &LockOwner::current_process("a test", None));
-        self.data = Some(Arc::new(Mutex::new(data.expect("the directory should open"))));
         NodeHarness::start_isolated(|config| {
             config.identity = self.identity.clone();
-            config.data.clone_from(&self.data);
             configure(config);
+            let data = config.open_data(self.dir.path(), &LockOwner::current_process("a test", None));
+            self.data = Some(data.expect("the directory should open"));
         })
         .await
     }
@@ -184,18 +183,17 @@ async fn rolling_and_full_restarts_lose_no_record() {
 }
 
 #[tokio::test]
-async fn own_records_come_first_and_the_limit_applies() {
+async fn own_records_come_first_and_the_limit_drops_nothing() {
     let mut machine = Machine::new();
     machine.fill_with(&["put a 1", "put b 2", "put c 3"]).await;
-    let mut data = DataDir::open(machine.dir.path(), &LockOwner::current_process("a test", None)).expect("it is free");
+    let mut data = open_data(machine.dir.path());
     data.put(&key("a"), b"mine", Version::OLDEST).expect("the directory is writable");
     drop(data);
 
     let mut node = machine.start(|config| config.max_records = 1).await;
     settle(&mut node).await;
     assert_eq!(held_value(&node.state, "a").as_deref(), Some("mine"));
-    assert_eq!(["b", "c"].iter().filter_map(|name| held_value(&node.state, name)).count(), 1);
-    assert_contains(&warnings(&node.state, "cache_over_limit").concat(), "dropped 1 saved record of other peers");
+    assert_eq!(["b", "c"].iter().filter_map(|name| held_value(&node.state, name)).count(), 2);
 }
 
 #[tokio::test]
@@ -267,6 +265,7 @@ async fn other_network_neither_uses_nor_overwrites_what_was_saved() {
         settle(&mut node).await;
         assert_eq!(node.state.records.len(), 0);
         assert_eq!(node.state.peers.len(), 0);
+        assert_eq!(warnings(&node.state, "data_other_network").len(), 1);
         machine.stop(node).await;
     }
 
@@ -288,6 +287,7 @@ async fn damaged_cache_is_reported_once_and_the_rest_is_restored() {
         assert_eq!(warnings(&node.state, "cache_unreadable").len(), expected_warnings);
         machine.stop(node).await;
     }
+    assert_contains(&fs::read_to_string(path.with_extension("damaged-1.jsonl")).expect("a copy is kept"), "dear diary");
 }
 
 fn run_with_data(dir: &Path, args: &[&str]) -> String {

@@ -3,7 +3,6 @@
 use std::{sync::Arc, time::Duration};
 
 use kadscope_engine::{
-    data::{DataDir, LockOwner},
     dht::{NodeEvent, Version, hex},
     event::Event,
     node::Policy,
@@ -163,8 +162,7 @@ async fn ipns_record_is_sent_unless_a_peer_holds_a_newer_one() {
 #[tokio::test]
 async fn unsent_record_of_an_earlier_run_is_marked_and_sent() {
     let folder = tempfile::tempdir().expect("a temporary folder can be created");
-    let mut data =
-        DataDir::open(folder.path(), &LockOwner::current_process("a test", None)).expect("the folder is unused");
+    let mut data = super::data_dir::open_data(folder.path());
     data.put(&key("foo"), b"bar", Version::OLDEST).expect("the folder is writable");
     let mut node = NodeHarness::start_isolated(|config| config.data = Some(Arc::new(Mutex::new(data)))).await;
     node.wait_for_state(|state| count_unsent_records(state) == 1).await;

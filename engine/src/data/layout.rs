@@ -1,0 +1,164 @@
+//! The names of the files in a data directory, and the network that each of them belongs to.
+
+use std::{
+    cmp::Reverse,
+    fs, io,
+    path::{Path, PathBuf},
+};
+
+use data_encoding::HEXLOWER;
+use sha2::{Digest as _, Sha256};
+
+use super::cache::saved_at;
+
+pub(super) const IDENTITY_FILE: &str = "identity";
+pub(super) const LOCK_FILE: &str = "lock";
+/// The journal of the first network. Its header says which one that is.
+pub(super) const JOURNAL_FILE: &str = "records.jsonl";
+const HASH_BYTES: usize = 6;
+
+/// The files whose names have the form `PREFIX-HASH.jsonl`.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, strum::Display, strum::EnumString)]
+#[strum(serialize_all = "kebab-case")]
+pub(super) enum Prefix {
+    Records,
+    Held,
+    Received,
+    ReceivedOld,
+    Dropped,
+    Peers,
+}
+
+impl Prefix {
+    /// The files that exist only while they have records of other peers.
+    pub(super) const WITH_VALUES: [Self; 3] = [Self::Held, Self::Received, Self::ReceivedOld];
+    const CACHES: [Self; 5] = [Self::Held, Self::Received, Self::ReceivedOld, Self::Dropped, Self::Peers];
+
+    pub(super) fn file_name(self, hash: &str) -> String {
+        format!("{self}-{hash}.jsonl")
+    }
+
+    /// Splits the name of a file, or of its temporary replacement, into its prefix and its hash.
+    pub(super) fn parse(name: &str) -> Option<(Self, &str)> {
+        let stem = name.strip_suffix(".jsonl").or_else(|| name.strip_suffix(".next"))?;
+        let (prefix, hash) = stem.rsplit_once('-')?;
+        let is_hash = HEXLOWER.decode(hash.as_bytes()).is_ok_and(|bytes| bytes.len() == HASH_BYTES);
+        prefix.parse().ok().filter(|_| is_hash).map(|prefix| (prefix, hash))
+    }
+}
+
+/// How a node finds its peers. The same settings lead to different peers with and without mDNS.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum Discovery {
+    Mdns,
+    Named,
+}
+
+/// The network that a node belongs to.
+#[derive(Clone, Debug)]
+pub struct Network {
+    hash: String,
+    has_swarm_key: bool,
+}
+
+impl Network {
+    /// `name` is the argument of `--network`.
+    pub fn new(name: Option<&str>, protocol: &str, swarm_key_fingerprint: Option<&str>) -> Self {
+        let settings = serde_json::json!([name, protocol, swarm_key_fingerprint]);
+        Self { hash: hash(&settings.to_string()), has_swarm_key: swarm_key_fingerprint.is_some() }
+    }
+
+    pub(super) fn hash(&self) -> &str {
+        &self.hash
+    }
+
+    /// Returns the hash in the names of the files with peers and their records.
+    pub(super) fn cache_hash(&self, discovery: Discovery) -> String {
+        match discovery {
+            // Only members can connect, however they are found.
+            _ if self.has_swarm_key => self.hash.clone(),
+            Discovery::Mdns => hash(&format!("{} mdns", self.hash)),
+            Discovery::Named => hash(&format!("{} named", self.hash)),
+        }
+    }
+
+    pub(super) fn has_hash(&self, hash: &str) -> bool {
+        hash == self.hash || self.discovery_of(hash).is_some()
+    }
+
+    fn discovery_of(&self, hash: &str) -> Option<Discovery> {
+        [Discovery::Mdns, Discovery::Named].into_iter().find(|discovery| self.cache_hash(*discovery) == hash)
+    }
+
+    /// Returns the kind of run that last saved a peer or value of this network in `dir`.
+    pub fn last_discovery(&self, dir: &Path) -> Option<Discovery> {
+        let mut files = caches_newest_first(dir).into_iter().filter(|(prefix, _)| *prefix != Prefix::Dropped);
+        files.find_map(|(_, hash)| self.discovery_of(&hash))
+    }
+
+    /// Gives the files that do not tell the kinds of run apart to this one, unless it has its own.
+    pub(super) fn adopt_caches(&self, dir: &Path, cache_hash: &str) -> io::Result<()> {
+        for prefix in Prefix::CACHES {
+            let [old, new] = [&self.hash, cache_hash].map(|hash| dir.join(prefix.file_name(hash)));
+            if old.exists() && !new.exists() {
+                fs::rename(old, new)?;
+            }
+        }
+        Ok(())
+    }
+}
+
+fn hash(text: &str) -> String {
+    HEXLOWER.encode(&Sha256::digest(text)[..HASH_BYTES])
+}
+
+pub(super) fn file_names(dir: &Path) -> impl Iterator<Item = String> {
+    fs::read_dir(dir).into_iter().flatten().filter_map(|entry| entry.ok()?.file_name().into_string().ok())
+}
+
+/// Returns the files that end in `.jsonl` and have a hash, with their prefix and that hash.
+fn hashed_files(dir: &Path) -> impl Iterator<Item = (Prefix, String)> {
+    file_names(dir).filter_map(|name| {
+        let (prefix, hash) = Prefix::parse(&name)?;
+        (name == prefix.file_name(hash)).then(|| (prefix, hash.to_owned()))
+    })
+}
+
+/// Returns the paths of all journals.
+pub(super) fn journals(dir: &Path) -> impl Iterator<Item = PathBuf> {
+    let names = hashed_files(dir).filter(|(prefix, _)| *prefix == Prefix::Records);
+    let names = names.map(|(prefix, hash)| prefix.file_name(&hash)).chain([JOURNAL_FILE.to_owned()]);
+    names.map(|name| dir.join(name)).filter(|path| path.is_file())
+}
+
+/// Returns the prefix and hash of each file with peers or their records.
+pub(super) fn caches_newest_first(dir: &Path) -> Vec<(Prefix, String)> {
+    let mut files: Vec<_> = hashed_files(dir).filter(|(prefix, _)| *prefix != Prefix::Records).collect();
+    files.sort_by_cached_key(|(prefix, hash)| Reverse(saved_at(&dir.join(prefix.file_name(hash)))));
+    files
+}
+
+/// Returns the old and new names that would move the newest held records to `cache_hash`.
+pub(super) fn held_renames(dir: &Path, cache_hash: &str) -> Vec<(String, String)> {
+    let files = caches_newest_first(dir);
+    let Some((_, source)) = files.iter().find(|(prefix, _)| Prefix::WITH_VALUES.contains(prefix)) else {
+        return Vec::new();
+    };
+    // The peers are left out, because they would merge the two networks.
+    let moved = files.iter().filter(|(prefix, hash)| hash == source && *prefix != Prefix::Peers);
+    moved.map(|(prefix, hash)| (prefix.file_name(hash), prefix.file_name(cache_hash))).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// The data directories of users depend on these.
+    #[test]
+    fn hashes_are_stable() {
+        let network = Network::new(None, "/ipfs/kad/1.0.0", None);
+        assert_eq!(network.hash(), "0132857e2d09");
+        assert_eq!(network.cache_hash(Discovery::Mdns), "29cb24713fc5");
+        assert_eq!(network.cache_hash(Discovery::Named), "44dc41bd0251");
+    }
+}
