@@ -9,10 +9,12 @@
 //! - `lock` keeps other processes out.
 //! - `identity` holds the private key of the node, and is read by a different module.
 //! - `held-*.jsonl`, `dropped-*.jsonl` and `peers-*.jsonl` are described in [`cache`].
+//! - `received-*.jsonl` has the changes that `held-*.jsonl` still lacks.
 
 pub mod cache;
 mod layout;
 mod lock;
+pub(crate) mod log;
 mod replaced;
 
 use std::{
@@ -41,6 +43,7 @@ pub use layout::{Discovery, Network};
 use layout::{IDENTITY_FILE, JOURNAL_FILE, LOCK_FILE, Prefix};
 pub use lock::LockOwner;
 use lock::{DirLock, LockError, LockFn};
+use log::Log;
 pub use replaced::ReplacedValues;
 
 /// The version of the journal format. Future versions must start with the same header line, with a higher number.
@@ -364,6 +367,10 @@ impl DataDir {
 
     pub fn peers_file(&self) -> CacheFile<SavedPeer> {
         CacheFile::new(self.cache_path(Prefix::Peers))
+    }
+
+    pub(crate) fn received_log(&self) -> Log {
+        Log::new(self.cache_path(Prefix::Received), self.cache_path(Prefix::ReceivedOld), self.cache_path(Prefix::Held))
     }
 
     fn cache_path(&self, prefix: Prefix) -> PathBuf {

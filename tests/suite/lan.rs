@@ -12,6 +12,7 @@ mod diagnostics;
 mod firewall;
 mod forwarded_port;
 mod ipfs;
+mod ipfs_node;
 mod ipv6_only;
 mod kv_store_peer;
 mod kv_store_session;
@@ -228,6 +229,7 @@ fn helper_process() {
     match helper.to_string_lossy().as_ref() {
         "foreign" => tokio::runtime::Runtime::new().expect("a runtime starts").block_on(kv_store_peer::run()),
         "announcer" => announcer::run(),
+        "ipfs" => tokio::runtime::Runtime::new().expect("a runtime starts").block_on(ipfs_node::run()),
         "names" => name_server::run(),
         "old" => legacy_mdns::run(),
         "router" => router::run(),

@@ -8,7 +8,7 @@ mod rules;
 #[cfg(unix)]
 mod scenarios;
 mod slow;
-mod support;
+pub(crate) mod support;
 #[cfg(unix)]
 mod viewer;
 

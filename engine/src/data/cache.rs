@@ -180,9 +180,7 @@ impl<T: Serialize + DeserializeOwned> CacheFile<T> {
         }
 
         let mut writer = BufWriter::new(files::open_append(next_path, PRIVATE_FILE_MODE, WRITE_TIMEOUT)?);
-        // Times before 1970 cannot be formatted.
-        let saved_at = Some(saved_at.max(SystemTime::UNIX_EPOCH));
-        writeln!(writer, "{}", serde_json::to_string(&Header { version: FORMAT_VERSION, saved_at })?)?;
+        writer.write_all(header_line(saved_at)?.as_bytes())?;
         for entry in entries {
             let line = serde_json::to_string(&entry?)?;
             // Only an abusive peer sends a key or a list of addresses that is too long to be read back.
@@ -193,6 +191,12 @@ impl<T: Serialize + DeserializeOwned> CacheFile<T> {
         files::sync(&writer.into_inner()?, File::sync_all)?;
         fs::rename(next_path, &self.path)
     }
+}
+
+pub(super) fn header_line(saved_at: SystemTime) -> io::Result<String> {
+    // Times before 1970 cannot be formatted.
+    let saved_at = Some(saved_at.max(SystemTime::UNIX_EPOCH));
+    Ok(serde_json::to_string(&Header { version: FORMAT_VERSION, saved_at })? + "\n")
 }
 
 /// Returns the time in a file's header.

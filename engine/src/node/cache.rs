@@ -5,7 +5,7 @@
 
 use std::{
     io::{self, ErrorKind},
-    iter,
+    iter, mem,
     time::{Duration, Instant},
 };
 
@@ -20,13 +20,15 @@ use super::{Config, context::Context, peers::Peers};
 use crate::{
     data::{
         SharedDataDir,
-        cache::{CacheFile, HeldRecord, SavedPeer, SavedTombstone},
+        cache::{CacheFile, HeldContents, HeldRecord, SavedPeer, SavedTombstone},
+        log::{self, Change, LatestChanges, Log},
     },
     event::{DataWarning, RecordKind, Warning},
     time_of_day,
 };
 
-/// The time between two saves. A crash loses less than a minute even if a save takes almost as long.
+/// The time between two saves. A crash loses less than a minute of peers and providers, even if
+/// a save takes almost as long.
 const SAVE_INTERVAL: Duration = Duration::from_secs(20);
 /// The number of keys whose records are copied in one turn of the event loop.
 const BATCH_SIZE: usize = 256;
@@ -95,14 +97,45 @@ impl Cache {
     /// Adds the saved records to the store, which must already have this node's own, and returns the saved peers.
     pub(super) fn restore(&mut self, ctx: &mut Context) -> Vec<SavedPeer> {
         let store = ctx.kad().store_mut();
+        let mut values = LatestChanges::default();
         let tombstones_result = self.tombstones_file.read(|tombstone, age| store.restore_tombstone(&tombstone, age));
-        let records_result = self.records_file.read(|record, age| store.restore(record, age));
+        let records_result = self.records_file.read(|record, age| match record.contents {
+            HeldContents::Value { .. } => values.apply(Change::Stored(record), age),
+            HeldContents::Provider(_) => store.restore(record, age),
+        });
         let peers_result = self.peers_file.read(|peer, _| self.saved_peers.push(peer));
-        for warning in [records_result, tombstones_result, peers_result].into_iter().filter_map(Result::err) {
-            self.is_stale = true;
+
+        let log = self.data.lock().received_log();
+        let mut warnings = log.replay(&mut values);
+        warnings.extend([records_result, tombstones_result, peers_result].into_iter().filter_map(Result::err));
+        for (change, age) in values.into_values() {
+            match change {
+                Change::Stored(record) => store.restore(record, age),
+                Change::Dropped(tombstone) => store.restore_tombstone(&tombstone, age),
+            }
+        }
+
+        self.is_stale = log.exists() || !warnings.is_empty();
+        if self.is_stale {
+            self.next_save_at = tokio::time::Instant::now();
+        }
+        store.start_logging(log);
+        for warning in warnings {
             ctx.warn(Warning::Data(warning));
         }
         self.saved_peers.clone()
+    }
+
+    /// Reports a failure of the log, and brings the next save forward if the log has grown large.
+    pub(super) fn check_log(&mut self, ctx: &mut Context) {
+        let Some(log) = ctx.kad().store_mut().log_mut() else { return };
+        if log.needs_snapshot() {
+            self.is_stale = true;
+            self.next_save_at = tokio::time::Instant::now();
+        }
+        if let Some(warning) = log.take_failure() {
+            self.warn_once(ctx, warning);
+        }
     }
 
     /// Waits until a save is due, or can continue. This method is cancel safe.
@@ -132,6 +165,7 @@ impl Cache {
 
     /// Saves everything before the node stops.
     pub(super) async fn save_all(&mut self, ctx: &mut Context, peers: &mut Peers) {
+        self.check_log(ctx);
         // A running save may lack the latest changes, so it is abandoned.
         if let Some(Save { batches, writer, .. }) = self.running_save.take() {
             drop(batches);
@@ -163,6 +197,7 @@ impl Cache {
         let tombstones_file = self.tombstones_file.clone();
         let tombstones = ctx.kad().store_mut().saved_tombstones();
         let peers_file = self.peers_file.clone();
+        let old_log = ctx.kad().store_mut().log_mut().filter(|_| writes_records).map(Log::rotate);
         let data = self.data.clone();
         let saved_at = time_of_day::now();
         let writer = spawn_blocking(move || {
@@ -170,9 +205,10 @@ impl Cache {
             let _data = data;
             let peers_result =
                 if writes_peers { peers_file.write(saved_at, known_peers.into_iter().map(Ok)) } else { Ok(()) };
-            if writes_records {
+            if let Some(old_log) = old_log {
                 records_file.write(saved_at, receive_records(receiver))?;
                 tombstones_file.write(saved_at, tombstones.into_iter().map(Ok))?;
+                log::retire(&old_log)?;
             }
             peers_result
         });
@@ -199,12 +235,19 @@ impl Cache {
     fn on_save_finished(&mut self, ctx: &mut Context, result: Result<(), DataWarning>) {
         self.running_save = None;
         self.is_stale = result.is_err();
-        if let Err(warning) = result
-            && !self.has_warned
-        {
+        if let Some(log) = ctx.kad().store_mut().log_mut() {
+            log.on_snapshot_finished(result.is_ok());
+        }
+        match result {
+            Ok(()) => self.has_warned = false,
+            Err(warning) => self.warn_once(ctx, warning),
+        }
+    }
+
+    fn warn_once(&mut self, ctx: &mut Context, warning: DataWarning) {
+        if !mem::replace(&mut self.has_warned, true) {
             ctx.warn(Warning::Data(warning));
         }
-        self.has_warned = self.is_stale;
     }
 }
 

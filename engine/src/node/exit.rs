@@ -145,7 +145,10 @@ impl Node {
         if Instant::now() >= deadline {
             return None;
         }
-        timeout_at(deadline, self.ctx.swarm.select_next_some()).await.ok()
+        let event = timeout_at(deadline, self.ctx.swarm.select_next_some()).await.ok();
+        // The next poll would confirm a value that has just arrived.
+        self.queries.store_received_values(&mut self.ctx);
+        event
     }
 }
 

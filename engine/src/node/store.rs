@@ -1,7 +1,8 @@
 //! A wrapper around kad's `MemoryStore` that emits an event whenever a record is added, removed or rejected. kad does
 //! not report these changes itself.
 //!
-//! If the node has a data directory, changes to its own records are written there before the command continues.
+//! If the node has a data directory, changes to its own records are written there before the command continues. So
+//! are changes to the values of peers, before they are confirmed.
 
 mod capacity;
 mod expiry;
@@ -31,7 +32,7 @@ use libp2p::{
 
 use super::{Config, RecordRules, host::suspend::SuspendDetector};
 use crate::{
-    data::{DataDir, SharedDataDir},
+    data::{DataDir, SharedDataDir, log::Log},
     dht::{
         Digest, Failure, Key, MAX_REPORTED_VALUE, NodeEvent, RecordOrigin, RemovalReason, Stamp, StoredProvider,
         StoredRecord, Version, name, plain_error_message,
@@ -121,6 +122,8 @@ pub(super) struct Store {
     /// This is `None` if the store behaves exactly like kad's.
     upkeep: Option<Box<UpkeepState>>,
     data: Option<SharedDataDir>,
+    /// This is `None` until the saved records have been restored, and without a data directory.
+    log: Option<Box<Log>>,
     /// The error from the last write to the data directory, if that write failed.
     write_error: Option<io::Error>,
     /// Whether a record has been added, renewed or removed since the store was last saved.
@@ -164,6 +167,7 @@ impl Store {
             requester: None,
             upkeep,
             data: None,
+            log: None,
             write_error: None,
             has_changed: false,
         };
@@ -226,7 +230,7 @@ impl Store {
         self.upkeep.as_mut().map(|upkeep| std::mem::take(&mut upkeep.changes)).unwrap_or_default()
     }
 
-    fn log_change(&mut self, change: StoreChange) {
+    fn tell_upkeep(&mut self, change: StoreChange) {
         if let Some(upkeep) = &mut self.upkeep {
             upkeep.changes.push(change);
         }
@@ -305,6 +309,7 @@ impl Store {
         let Some(record) = self.memory.get(key).filter(|_| self.data.is_some()).map(Cow::into_owned) else {
             return true;
         };
+        self.log_value(&record, info);
         let key = to_key(key);
         self.persist(|data| match info.role {
             Role::Own => data.put(&key, &record.value, info.stamp.version),
@@ -426,7 +431,7 @@ impl RecordStore for Store {
         let name = RecordName::value(to_key(&record.key));
         let stamp = Stamp::new(Version::UNKNOWN, &record.value);
         self.insert(record, ValueInfo { stamp, role: Role::Replica { sender }, published_expiry: None })?;
-        self.log_change(StoreChange::Removed(name));
+        self.tell_upkeep(StoreChange::Removed(name));
         Ok(())
     }
 
@@ -443,8 +448,9 @@ impl RecordStore for Store {
         self.own_values.remove(key);
         if let Some(info) = self.value_infos.remove(key) {
             self.add_tombstone(key, info.stamp, reason, Duration::ZERO);
+            self.log_removal(key, info.stamp, reason);
         }
-        self.log_change(StoreChange::Removed(RecordName::value(to_key(key))));
+        self.tell_upkeep(StoreChange::Removed(RecordName::value(to_key(key))));
         self.events.push(NodeEvent::RecordExpired { key: to_key(key), why: Some(reason) });
     }
 
@@ -504,7 +510,7 @@ impl RecordStore for Store {
             self.provider_keys.remove(key);
         }
         if *provider == self.me {
-            self.log_change(StoreChange::Removed(RecordName::provider(to_key(key))));
+            self.tell_upkeep(StoreChange::Removed(RecordName::provider(to_key(key))));
         }
         let reason = removal_reason(record.is_expired(Instant::now()));
         self.events.push(NodeEvent::ProviderExpired { key: to_key(key), peer: *provider, why: Some(reason) });

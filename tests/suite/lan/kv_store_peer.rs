@@ -97,6 +97,6 @@ fn on_event(swarm: &mut Swarm<Behaviour>, discovered: &mut HashSet<PeerId>, even
     }
 }
 
-fn print_line(text: &str) {
+pub(super) fn print_line(text: &str) {
     let _ = writeln!(io::stdout(), "{text}");
 }

@@ -124,3 +124,22 @@ fn data_directory_continues_in_the_kind_of_network_that_it_was_last_used_in() {
     assert_contains(&output, "mDNS is off because the data directory was last used without it");
     assert_not_contains(&stranger.run("records"), "secret");
 }
+
+#[test]
+fn ipfs_server_nearby_receives_no_value_until_it_is_dialed() {
+    let Some(lan) = create_lan(3) else { return };
+    let ipfs_node = lan.start_helper(3, "ipfs");
+    ipfs_node.wait_for("Listening in");
+    let mut laptop = Laptop::start(&lan, 1, &[]);
+    laptop.wait_for("identified");
+    laptop.expect("put secret 1", "--network ipfs-lan");
+
+    // This peer refers every lookup to the IPFS server.
+    let mut friend = Laptop::start(&lan, 2, &["--mdns", "--peer", "10.99.0.3:4001"]);
+    friend.wait_for_all(&[r#""excluded":false"#, r#""agent":"kadscope"#]);
+    friend.expect("closest a", "2 found");
+    laptop.expect("closest a", "1 found");
+
+    laptop.expect("dial 10.99.0.3:4001", "connected to");
+    laptop.expect("closest a", "2 found");
+}

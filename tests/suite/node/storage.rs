@@ -1,6 +1,7 @@
 //! Records survive restarts, departures and time.
 
 mod churn;
+mod crashes;
 mod data_dir;
 mod providers;
 mod restarts;

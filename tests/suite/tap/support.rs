@@ -169,7 +169,7 @@ pub(super) fn greeting_record() -> Record {
 }
 
 /// Builds a swarm that listens on a loopback port. Returns it together with its address, which ends in its peer ID.
-pub(super) async fn listening_swarm<B: NetworkBehaviour>(behaviour: impl FnOnce(PeerId) -> B) -> (Swarm<B>, Multiaddr) {
+pub(crate) async fn listening_swarm<B: NetworkBehaviour>(behaviour: impl FnOnce(PeerId) -> B) -> (Swarm<B>, Multiaddr) {
     listening_swarm_with_key(|public_key| behaviour(public_key.to_peer_id())).await
 }
 

@@ -270,6 +270,12 @@ impl Queries {
         self.take_upkeep_actions(ctx, None);
     }
 
+    pub(in crate::node) fn store_received_values(&mut self, ctx: &mut Context) {
+        if let Some(runner) = &mut self.upkeep {
+            runner.apply_store_changes(ctx);
+        }
+    }
+
     pub(in crate::node) fn on_version_event(&mut self, ctx: &mut Context, event: version_protocol::Event) {
         let Some(runner) = &mut self.upkeep else { return };
         ctx.kad().store_mut().count_suspended_time();

@@ -64,6 +64,6 @@ impl Store {
 
         self.next_expiry = correct(self.next_expiry);
         self.has_changed = true;
-        self.log_change(StoreChange::Suspended(missed));
+        self.tell_upkeep(StoreChange::Suspended(missed));
     }
 }

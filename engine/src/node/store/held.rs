@@ -10,13 +10,45 @@ use libp2p::kad::{ProviderRecord, Record, RecordKey, store::RecordStore as _};
 
 use super::{Role, Store, Tombstone, ValueInfo, describe_record};
 use crate::{
-    data::cache::{HeldContents, HeldRecord, SavedPeer, SavedTombstone},
-    dht::{NodeEvent, RECORD_TTL, RecordOrigin, RemovalReason, Stamp, StoredProvider, StoredRecord, Version},
+    data::{
+        cache::{HeldContents, HeldRecord, SavedPeer, SavedTombstone},
+        log::{Change, Log},
+    },
+    dht::{Digest, NodeEvent, RECORD_TTL, RecordOrigin, RemovalReason, Stamp, StoredProvider, StoredRecord, Version},
     event::RecordKind,
     time_of_day,
 };
 
 impl Store {
+    pub(in crate::node) fn start_logging(&mut self, log: Log) {
+        self.log = Some(Box::new(log));
+    }
+
+    pub(in crate::node) fn log_mut(&mut self) -> Option<&mut Log> {
+        self.log.as_deref_mut()
+    }
+
+    pub(super) fn log_value(&mut self, record: &Record, info: &ValueInfo) {
+        if let Some(log) = &mut self.log
+            && let Some(held) = to_held_value(record, info, Instant::now())
+        {
+            log.append(Change::Stored(held));
+        }
+    }
+
+    pub(super) fn log_removal(&mut self, key: &RecordKey, stamp: Stamp, reason: RemovalReason) {
+        let expires_in = self.tombstone_ttl();
+        if let Some(log) = &mut self.log {
+            let was_removed = reason == RemovalReason::Removed;
+            log.append(Change::Dropped(SavedTombstone {
+                key_digest: Digest::new(key.as_ref()),
+                stamp,
+                was_removed,
+                expires_in,
+            }));
+        }
+    }
+
     /// Returns whether any record has been added, renewed or removed since the last call.
     pub(in crate::node) fn take_has_changed(&mut self) -> bool {
         mem::take(&mut self.has_changed)
@@ -31,25 +63,16 @@ impl Store {
 
     /// Returns the unexpired records of other peers for a key, with the time that they have left at `now`.
     pub(in crate::node) fn held_records(&self, kind: RecordKind, key: &RecordKey, now: Instant) -> Vec<HeldRecord> {
-        let to_held = |expires: Option<Instant>, contents| {
-            let expires_in = expires?.checked_duration_since(now)?;
-            Some(HeldRecord { key: key.to_vec(), expires_in, contents })
-        };
-
         match kind {
             RecordKind::Value => {
-                // This node's own values are left out, because they never expire.
-                let held = self.memory.get(key).zip(self.value_infos.get(key)).and_then(|(record, info)| {
-                    let Record { value, publisher, expires, .. } = record.into_owned();
-                    let version = Some(info.stamp.version);
-                    to_held(expires, HeldContents::Value { value, publisher, sender: info.sender(), version })
-                });
-                held.into_iter().collect()
+                let value = self.memory.get(key).zip(self.value_infos.get(key));
+                value.and_then(|(record, info)| to_held_value(&record, info, now)).into_iter().collect()
             }
             RecordKind::Provider => {
                 let records = self.memory.providers(key).into_iter().filter(|record| record.provider != self.me);
                 let held = records.filter_map(|ProviderRecord { provider, expires, addresses, .. }| {
-                    to_held(expires, HeldContents::Provider(SavedPeer { peer: provider, addresses }))
+                    let contents = HeldContents::Provider(SavedPeer { peer: provider, addresses });
+                    Some(HeldRecord { key: key.to_vec(), expires_in: expires?.checked_duration_since(now)?, contents })
                 });
                 held.collect()
             }
@@ -101,7 +124,7 @@ impl Store {
         let how = Some(RecordOrigin::Held);
         self.track_expiry(expires);
         if let Some(upkeep) = &mut self.upkeep {
-            upkeep.saved_at = time_of_day::now().checked_sub(age).map(Version::from_time);
+            upkeep.saved_at = upkeep.saved_at.max(time_of_day::now().checked_sub(age).map(Version::from_time));
         }
 
         match held.contents {
@@ -120,6 +143,9 @@ impl Store {
                 if self.memory.put(record).is_err() {
                     return;
                 }
+                if let Some(upkeep) = &mut self.upkeep {
+                    upkeep.tombstones.remove(Digest::new(key.as_ref()));
+                }
                 self.value_infos.insert(key, ValueInfo { stamp, role, published_expiry: None });
                 self.events.push(NodeEvent::RecordStored(Box::new(stored)));
             }
@@ -137,4 +163,16 @@ impl Store {
             }
         }
     }
+}
+
+/// Returns `None` if the value has expired, or is this node's own and therefore never does.
+fn to_held_value(record: &Record, info: &ValueInfo, now: Instant) -> Option<HeldRecord> {
+    let expires_in = record.expires?.checked_duration_since(now)?;
+    let contents = HeldContents::Value {
+        value: record.value.clone(),
+        publisher: record.publisher,
+        sender: info.sender(),
+        version: Some(info.stamp.version),
+    };
+    Some(HeldRecord { key: record.key.to_vec(), expires_in, contents })
 }

@@ -24,7 +24,7 @@ use crate::common::{
     assertions::{assert_contains, assert_not_contains},
     identity::new_identity,
     key,
-    process::{LOOPBACK_ARGS, RunToEnd as _, combined_output, kadscope, wait_for_exit},
+    process::{LOOPBACK_ARGS, RunToEnd as _, combined_output, kadscope},
     reserve_port, temp_dir,
     wait::wait_until_async,
 };
@@ -435,29 +435,4 @@ async fn new_peer_id_of_the_bootstrap_node_is_reported_once() {
     }
     let is_notice = |event: &&Event| matches!(event, Event::Notice { warning } if warning.code() == "peer_id_changed");
     assert_eq!(nodes[0].events.iter().filter(is_notice).count(), 1);
-}
-
-mod slow {
-    use std::process::Stdio;
-
-    use super::*;
-
-    #[tokio::test(flavor = "multi_thread")]
-    #[ignore = "waits for the periodic save: cargo test -- --ignored slow::"]
-    async fn killed_node_keeps_what_it_saved_while_running() {
-        let mut client = NodeHarness::start().await;
-        let dir = temp_dir();
-        let mut command = kadscope();
-        command.arg("serve").args(LOOPBACK_ARGS).arg("--data").arg(dir.path());
-        command.args(["--peer", &client.address().to_string()]).stderr(Stdio::null());
-        let mut server = command.spawn().expect("failed to start kadscope");
-        client.wait_for_table_size(1).await;
-        client.run_ok("put greeting hello").await;
-
-        wait_until_async(|| find_file(dir.path(), "held-").is_some(), || "nothing was saved".to_owned()).await;
-        server.kill().expect("failed to kill kadscope");
-        wait_for_exit(&mut server);
-        drop(client);
-        assert_contains(&run_with_data(dir.path(), &["-c", "get greeting"]), "hello");
-    }
 }

@@ -1,0 +1,333 @@
+//! The log of changes to the values that a node holds for other peers, since the last snapshot of them began.
+//!
+//! A change is written before the peer gets its confirmation, so it survives the end of the process. It is synced soon
+//! afterwards, by another thread. When a snapshot begins, the log is set aside, and it is deleted once that is complete.
+
+use std::{
+    collections::BTreeMap,
+    fs::{self, File},
+    io::{self, Write as _},
+    path::{Path, PathBuf},
+    sync::Arc,
+    time::{Duration, SystemTime},
+};
+
+use futures::FutureExt as _;
+use serde::{Deserialize, Serialize};
+use tokio::{
+    sync::mpsc::{self, error::TrySendError},
+    task::{JoinHandle, spawn_blocking},
+    time::sleep,
+};
+
+use super::{
+    cache::{CacheFile, HeldContents, HeldRecord, SavedTombstone, header_line, remove_if_present},
+    display_path, sync_parent,
+};
+use crate::{
+    dht::{Digest, Stamp, field},
+    encoding::MAX_LINE_BYTES,
+    event::DataWarning,
+    files::{self, PRIVATE_FILE_MODE, WRITE_TIMEOUT},
+    format::describe_io_error,
+    time_of_day,
+};
+
+/// The changes of this much time share one sync.
+const SYNC_DELAY: Duration = Duration::from_millis(500);
+/// By how much the log may exceed the snapshot before a new one is due.
+const SLACK_BYTES: u64 = 4 * 1024 * 1024;
+
+#[derive(Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub(crate) enum Change {
+    Stored(HeldRecord),
+    Dropped(SavedTombstone),
+}
+
+#[derive(Serialize, Deserialize)]
+struct Entry {
+    #[serde(with = "field")]
+    at: SystemTime,
+    #[serde(flatten)]
+    change: Change,
+}
+
+/// The latest change of each key, and how long ago it was saved.
+#[derive(Default)]
+pub(crate) struct LatestChanges(BTreeMap<Digest, (Change, Duration)>);
+
+impl LatestChanges {
+    /// Applies a change, unless the key has a newer value. That can happen, because a snapshot overlaps with the log.
+    pub(crate) fn apply(&mut self, change: Change, age: Duration) {
+        let key = match &change {
+            Change::Stored(record) => Digest::new(&record.key),
+            Change::Dropped(tombstone) => tombstone.key_digest,
+        };
+        if let Some((current @ Change::Stored(_), _)) = self.0.get(&key)
+            && current.stamp().is_some_and(|stamp| stamp.version.is_known() && Some(stamp) > change.stamp())
+        {
+            return;
+        }
+        self.0.insert(key, (change, age));
+    }
+
+    pub(crate) fn into_values(self) -> impl Iterator<Item = (Change, Duration)> {
+        self.0.into_values()
+    }
+}
+
+impl Change {
+    fn stamp(&self) -> Option<Stamp> {
+        match self {
+            Self::Stored(HeldRecord { contents: HeldContents::Value { value, version, .. }, .. }) => {
+                version.map(|version| Stamp::new(version, value))
+            }
+            Self::Stored(_) => None,
+            Self::Dropped(tombstone) => Some(tombstone.stamp),
+        }
+    }
+}
+
+pub(crate) struct Log {
+    path: PathBuf,
+    /// Where the log is kept while a snapshot is written.
+    old_path: PathBuf,
+    snapshot_path: PathBuf,
+    /// The file is created by the first change.
+    writer: Option<Writer>,
+    length: u64,
+    /// The length above which a snapshot is due.
+    limit: u64,
+    /// Whether the last snapshot failed. The log then stops at its limit, so that it cannot fill the disk.
+    is_capped: bool,
+    failure: Option<DataWarning>,
+}
+
+impl Log {
+    pub(super) fn new(path: PathBuf, old_path: PathBuf, snapshot_path: PathBuf) -> Self {
+        let limit = file_length(&snapshot_path) + SLACK_BYTES;
+        Self { path, old_path, snapshot_path, writer: None, length: 0, limit, is_capped: false, failure: None }
+    }
+
+    pub(crate) fn exists(&self) -> bool {
+        self.path.exists() || self.old_path.exists()
+    }
+
+    /// Applies the changes of earlier runs, and returns the problems with their files.
+    pub(crate) fn replay(&self, changes: &mut LatestChanges) -> Vec<DataWarning> {
+        let results = [&self.old_path, &self.path].map(|path| {
+            // If this fails, reading reports the reason or the line.
+            let _ = drop_torn_line(path);
+            CacheFile::new(path.clone()).read(|Entry { at, change }, _| {
+                changes.apply(change, time_of_day::now().duration_since(at).unwrap_or_default());
+            })
+        });
+        results.into_iter().filter_map(Result::err).collect()
+    }
+
+    /// Writes a change. A failure is left for [`Self::take_failure`], because the node goes on without the disk.
+    pub(crate) fn append(&mut self, change: Change) {
+        if self.is_capped && self.length > self.limit {
+            return;
+        }
+        if let Err(error) = self.try_append(change) {
+            self.writer = None;
+            let reason = describe_io_error(&error);
+            self.failure = Some(DataWarning::CacheNotWritten { file: display_path(&self.path), reason });
+        }
+    }
+
+    fn try_append(&mut self, change: Change) -> io::Result<()> {
+        let at = time_of_day::now().max(SystemTime::UNIX_EPOCH);
+        let mut text = serde_json::to_string(&Entry { at, change })? + "\n";
+        // Only an abusive peer sends a key that is too long to be read back.
+        if text.len() > MAX_LINE_BYTES {
+            return Ok(());
+        }
+
+        if self.writer.is_none() {
+            self.length = file_length(&self.path);
+        }
+        let writer = self.writer.take().map_or_else(|| Writer::open(&self.path), Ok)?;
+        let writer = self.writer.insert(writer);
+        if self.length == 0 {
+            text.insert_str(0, &header_line(at)?);
+        }
+        if let Err(error) = writer.file.as_ref().write_all(text.as_bytes()) {
+            // Otherwise the next line would be appended to a fragment of this one.
+            writer.file.set_len(self.length)?;
+            return Err(error);
+        }
+        self.length += text.len() as u64;
+        writer.request_sync()
+    }
+
+    pub(crate) fn take_failure(&mut self) -> Option<DataWarning> {
+        self.failure.take()
+    }
+
+    pub(crate) fn needs_snapshot(&self) -> bool {
+        self.length > self.limit && !self.is_capped
+    }
+
+    /// Sets the log aside because a snapshot begins, and returns the path to [`retire`] once that is complete.
+    ///
+    /// If an earlier snapshot has failed, its log is still there, and this one has to wait for the next.
+    pub(crate) fn rotate(&mut self) -> PathBuf {
+        if !self.old_path.exists() && fs::rename(&self.path, &self.old_path).is_ok() {
+            self.writer = None;
+            self.length = 0;
+        }
+        self.old_path.clone()
+    }
+
+    pub(crate) fn on_snapshot_finished(&mut self, is_complete: bool) {
+        self.is_capped = !is_complete;
+        self.limit = file_length(&self.snapshot_path) + SLACK_BYTES;
+    }
+}
+
+/// Deletes a log that a complete snapshot contains. This blocks the thread.
+pub(crate) fn retire(path: &Path) -> Result<(), DataWarning> {
+    // The name of the snapshot must reach the disk first.
+    let result = sync_parent(path).and_then(|()| remove_if_present(path));
+    result.map_err(|error| DataWarning::CacheNotWritten { file: display_path(path), reason: describe_io_error(&error) })
+}
+
+/// An open log, and the task that syncs it. The task finishes its work when the writer is dropped.
+struct Writer {
+    file: Arc<File>,
+    sync_requests: mpsc::Sender<()>,
+    sync_task: JoinHandle<io::Result<()>>,
+}
+
+impl Writer {
+    fn open(path: &Path) -> io::Result<Self> {
+        let file = Arc::new(files::open_append(path, PRIVATE_FILE_MODE, WRITE_TIMEOUT)?);
+        let (sync_requests, receiver) = mpsc::channel(1);
+        let sync_task = tokio::spawn(keep_synced(file.clone(), path.to_owned(), receiver));
+        Ok(Self { file, sync_requests, sync_task })
+    }
+
+    /// Returns the error of an earlier sync, if there was one.
+    fn request_sync(&mut self) -> io::Result<()> {
+        match self.sync_requests.try_send(()) {
+            Ok(()) | Err(TrySendError::Full(())) => Ok(()),
+            Err(TrySendError::Closed(())) => (&mut self.sync_task).now_or_never().unwrap_or(Ok(Ok(())))?,
+        }
+    }
+}
+
+async fn keep_synced(file: Arc<File>, path: PathBuf, mut requests: mpsc::Receiver<()>) -> io::Result<()> {
+    spawn_blocking(move || sync_parent(&path)).await??;
+    while requests.recv().await.is_some() {
+        sleep(SYNC_DELAY).await;
+        let file = file.clone();
+        spawn_blocking(move || files::sync(&file, File::sync_data)).await??;
+    }
+    Ok(())
+}
+
+fn file_length(path: &Path) -> u64 {
+    fs::metadata(path).map_or(0, |metadata| metadata.len())
+}
+
+/// Removes the line that a process was killed in. No peer has had a confirmation of it.
+fn drop_torn_line(path: &Path) -> io::Result<()> {
+    if !path.is_file() {
+        return Ok(());
+    }
+    match fs::read(path)?.iter().rposition(|byte| *byte == b'\n') {
+        Some(end) => File::options().write(true).open(path)?.set_len(end as u64 + 1),
+        None => fs::remove_file(path),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::dht::Version;
+
+    fn log_in(dir: &Path) -> Log {
+        Log::new(dir.join("new.jsonl"), dir.join("old.jsonl"), dir.join("snapshot.jsonl"))
+    }
+
+    fn stored(key: &str, version: u64, value: &[u8]) -> Change {
+        let version = Some(Version(version));
+        let contents = HeldContents::Value { value: value.to_vec(), publisher: None, sender: None, version };
+        Change::Stored(HeldRecord { key: key.into(), expires_in: Duration::from_secs(60), contents })
+    }
+
+    /// Returns the versions of the values that a restart would find.
+    fn replay(log: &Log) -> Vec<u64> {
+        let mut changes = LatestChanges::default();
+        assert_eq!(log.replay(&mut changes), []);
+        let values = changes.into_values().filter(|(change, _)| matches!(change, Change::Stored(_)));
+        let mut versions: Vec<u64> = values.filter_map(|(change, _)| Some(change.stamp()?.version.0)).collect();
+        versions.sort_unstable();
+        versions
+    }
+
+    #[tokio::test]
+    async fn torn_line_costs_only_itself() {
+        let dir = tempfile::tempdir().expect("a temporary directory");
+        let mut log = log_in(dir.path());
+        log.append(stored("a", 1, b"x"));
+        let first_length = log.length;
+        log.append(stored("b", 2, b"x"));
+        let text = fs::read(&log.path).expect("the file exists");
+
+        for end in 0..text.len() {
+            fs::write(&log.path, &text[..end]).expect("the file is writable");
+            let mut log = log_in(dir.path());
+            let kept = replay(&log);
+            assert_eq!(kept.is_empty(), (end as u64) < first_length);
+            log.append(stored("c", 3, b"x"));
+            assert_eq!(replay(&log), [kept, vec![3]].concat());
+            // The task keeps the file open until it has had a turn.
+            if let Some(Writer { sync_task, .. }) = log.writer {
+                sync_task.abort();
+                let _ = sync_task.await;
+            }
+        }
+    }
+
+    #[tokio::test]
+    async fn older_change_never_replaces_a_newer_value() {
+        let dir = tempfile::tempdir().expect("a temporary directory");
+        let mut log = log_in(dir.path());
+        let dropped = |version| {
+            let stamp = Stamp::new(Version(version), b"x");
+            Change::Dropped(SavedTombstone {
+                key_digest: Digest::new(b"a"),
+                stamp,
+                was_removed: true,
+                expires_in: Duration::ZERO,
+            })
+        };
+        log.append(stored("a", 2, b"x"));
+        log.rotate();
+        log.append(stored("a", 1, b"x"));
+        log.append(dropped(1));
+        assert_eq!(replay(&log), [2]);
+
+        log.append(dropped(2));
+        assert_eq!(replay(&log), [0; 0]);
+    }
+
+    #[tokio::test]
+    async fn log_is_bounded_even_if_snapshots_fail() {
+        let dir = tempfile::tempdir().expect("a temporary directory");
+        let mut log = log_in(dir.path());
+        let value = vec![b'x'; 60_000];
+        for version in 1..300 {
+            log.append(stored("a", version, &value));
+            if log.needs_snapshot() {
+                log.rotate();
+                log.on_snapshot_finished(false);
+            }
+        }
+        assert!(file_length(&log.path) + file_length(&log.old_path) < 3 * SLACK_BYTES);
+    }
+}
