@@ -9,6 +9,7 @@ mod ipfs_nodes;
 mod joining;
 mod kept_peers;
 mod liveness;
+mod local_ports;
 mod mdns;
 mod names;
 mod pending_dials;
@@ -52,6 +53,7 @@ use addresses::AddressBook;
 use connections::Connections;
 use ipfs_nodes::IpfsNodes;
 use kept_peers::{DialedPeers, release_peer};
+use local_ports::LocalPorts;
 use mdns::{Mdns, MdnsEvent};
 use names::{Names, ResolvedName};
 use pending_dials::PendingDials;
@@ -66,6 +68,7 @@ pub(super) struct Peers {
     /// The connected peers. The way a peer is connected determines which of its addresses are usable.
     connected: HashMap<PeerId, ConnectedPeer>,
     connections: Connections,
+    local_ports: LocalPorts,
     /// The idle connections that are being closed to free their files.
     closing: HashSet<ConnectionId>,
     address_book: AddressBook,
@@ -89,6 +92,7 @@ pub(super) enum PeersEvent {
     RedialDue,
     IdentifyOverdue,
     NameResolved(ResolvedName),
+    PortsClosed(Vec<ConnectionId>),
 }
 
 /// A connection that the swarm has established.
@@ -121,6 +125,7 @@ impl Peers {
             () = self.redials.wait_until_due() => PeersEvent::RedialDue,
             () = sleep_until_some(self.pending_dials.identify_deadline()) => PeersEvent::IdentifyOverdue,
             lookup = self.names.next_lookup() => PeersEvent::NameResolved(lookup),
+            broken = self.local_ports.next_broken() => PeersEvent::PortsClosed(broken),
         }
     }
 
@@ -136,6 +141,12 @@ impl Peers {
             PeersEvent::RedialDue => self.dial_due_peers(ctx, listeners),
             PeersEvent::IdentifyOverdue => self.pending_dials.finish_overdue(ctx),
             PeersEvent::NameResolved(lookup) => self.on_name_resolved(ctx, &lookup),
+            PeersEvent::PortsClosed(broken) => {
+                // This is what the end of a process does to a TCP connection.
+                for id in broken {
+                    self.force_close(ctx, id, Failure::ClosedThere);
+                }
+            }
         }
     }
 
@@ -158,6 +169,9 @@ impl Peers {
         let OpenedConnection { peer, id, endpoint, is_first } = *connection;
         let address = endpoint.get_remote_address().clone();
         self.connections.on_opened(peer, id, endpoint);
+        if ctx.config.policy.extends_kad {
+            self.local_ports.on_opened(id, &address);
+        }
         if self.connected.get(&peer).is_some_and(ConnectedPeer::is_past_first_dial) {
             ctx.swarm.behaviour_mut().resend_on_newest_connection(peer);
             self.make_room_for_reconnect(ctx, peer);
@@ -203,6 +217,7 @@ impl Peers {
         connection: &ClosedConnection<'_>,
     ) -> Option<Failure> {
         self.closing.remove(&connection.id);
+        self.local_ports.on_closed(connection.id);
         let local_reason = self.connections.on_closed(connection.id);
         if !connection.was_last {
             return None;

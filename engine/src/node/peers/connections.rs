@@ -22,7 +22,7 @@ use crate::{
 /// The destination port for route lookups. Its value does not matter, because nothing is sent.
 const DISCARD_PORT: u16 = 9;
 
-/// The open connections to other machines.
+/// The open connections over IP.
 #[derive(Default)]
 pub(super) struct Connections(HashMap<ConnectionId, Connection>);
 
@@ -31,6 +31,8 @@ struct Connection {
     /// The local address, which is unknown if the peer was dialed by a DNS name.
     local_ip: Option<IpAddr>,
     is_tcp: bool,
+    /// A loopback connection neither loses its address nor dies unnoticed, and its peer may be merely suspended.
+    is_loopback: bool,
     /// Set once this node has decided to close the connection.
     close_reason: Option<Failure>,
 }
@@ -38,7 +40,7 @@ struct Connection {
 impl Connections {
     pub(super) fn on_opened(&mut self, peer: PeerId, id: ConnectionId, endpoint: &ConnectedPoint) {
         let remote = endpoint.get_remote_address();
-        if transport::is_memory(remote) || transport::is_loopback(remote) {
+        if transport::is_memory(remote) {
             return;
         }
 
@@ -51,8 +53,9 @@ impl Connections {
         };
         let local_ip = listener_ip.or_else(|| transport::ip_address(remote).and_then(source_address_for));
         let is_tcp = remote.iter().any(|part| matches!(part, Protocol::Tcp(_)));
+        let is_loopback = transport::is_loopback(remote);
 
-        self.0.insert(id, Connection { peer, local_ip, is_tcp, close_reason: None });
+        self.0.insert(id, Connection { peer, local_ip, is_tcp, is_loopback, close_reason: None });
     }
 
     /// Stops tracking a connection. Returns the reason if this node closed it.
@@ -64,6 +67,7 @@ impl Connections {
     fn bound_to(&self, addresses: &HashSet<IpAddr>) -> Vec<ConnectionId> {
         self.0
             .iter()
+            .filter(|(_, connection)| !connection.is_loopback)
             .filter(|(_, connection)| connection.local_ip.is_none_or(|ip| addresses.contains(&ip)))
             .map(|(id, _)| *id)
             .collect()
@@ -103,7 +107,7 @@ impl Peers {
     pub(super) fn on_ping_timeout(&mut self, ctx: &mut Context, peer: PeerId, id: ConnectionId) {
         ctx.emit(NodeEvent::PingFailed { peer });
         if ctx.config.policy.recovers_connections
-            && self.connections.0.get(&id).is_some_and(|connection| connection.is_tcp)
+            && self.connections.0.get(&id).is_some_and(|connection| connection.is_tcp && !connection.is_loopback)
         {
             self.force_close(ctx, id, Failure::TimedOut);
         }
@@ -111,7 +115,11 @@ impl Peers {
 
     /// Closes a peer's oldest connection at the limit. Otherwise, the dead ones of a peer that moves would lock it out.
     pub(super) fn make_room_for_reconnect(&mut self, ctx: &mut Context, peer: PeerId) {
-        let open = self.connections.0.iter().filter(|(_, open)| open.peer == peer && open.close_reason.is_none());
+        let open = self
+            .connections
+            .0
+            .iter()
+            .filter(|(_, open)| open.peer == peer && !open.is_loopback && open.close_reason.is_none());
         if open.clone().count() >= MAX_CONNECTIONS_PER_PEER as usize
             && let Some(oldest) = open.map(|(id, _)| *id).min()
         {
@@ -119,7 +127,7 @@ impl Peers {
         }
     }
 
-    fn force_close(&mut self, ctx: &mut Context, id: ConnectionId, reason: Failure) {
+    pub(super) fn force_close(&mut self, ctx: &mut Context, id: ConnectionId, reason: Failure) {
         if let Some(connection) = self.connections.0.get_mut(&id) {
             info!(
                 target: log_target::DIAL,

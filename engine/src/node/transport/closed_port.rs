@@ -20,11 +20,7 @@ pub(super) async fn fail_if_closed<T>(address: Multiaddr, dial: impl Future<Outp
     let Some(target) = probe_target(&address) else { return dial.await };
     let refusal = async {
         match probe(target).await {
-            Err(error) if error.kind() == io::ErrorKind::ConnectionRefused => Err(error),
-            // This is how Windows reports a closed port.
-            Err(error) if error.kind() == io::ErrorKind::ConnectionReset => {
-                Err(io::ErrorKind::ConnectionRefused.into())
-            }
+            Err(error) if is_refusal(&error) => Err(io::ErrorKind::ConnectionRefused.into()),
             _ => pending().await,
         }
     };
@@ -36,15 +32,25 @@ pub(super) async fn fail_if_closed<T>(address: Multiaddr, dial: impl Future<Outp
     }
 }
 
+/// Returns whether the error of a connected UDP socket means that the port is closed. Windows reports that as a reset.
+pub(in crate::node) fn is_refusal(error: &io::Error) -> bool {
+    matches!(error.kind(), io::ErrorKind::ConnectionRefused | io::ErrorKind::ConnectionReset)
+}
+
+pub(in crate::node) fn quic_socket_address(address: &Multiaddr) -> Option<SocketAddr> {
+    let parts: Vec<Protocol> = address.iter().collect();
+    let ([_, Protocol::Udp(port), Protocol::QuicV1] | [_, Protocol::Udp(port), Protocol::QuicV1, Protocol::P2p(_)]) =
+        parts[..]
+    else {
+        return None;
+    };
+    Some(SocketAddr::new(ip_address(address)?, port))
+}
+
 /// Returns the socket address of a QUIC address on this machine or a private network. Others are not sent stray bytes.
 fn probe_target(address: &Multiaddr) -> Option<SocketAddr> {
-    let parts: Vec<Protocol> = address.iter().collect();
-    let [_, Protocol::Udp(port), Protocol::QuicV1, ref rest @ ..] = parts[..] else { return None };
-    if !matches!(rest, [] | [Protocol::P2p(_)]) {
-        return None;
-    }
     let is_near = matches!(AddressScope::from_address(address)?, AddressScope::Machine | AddressScope::Private);
-    is_near.then_some(SocketAddr::new(ip_address(address)?, port))
+    quic_socket_address(address).filter(|_| is_near)
 }
 
 /// Sends one byte, which a QUIC server ignores, and waits for the socket to report an error.
