@@ -20,7 +20,7 @@ use std::{
 
 use super::RecordEntry;
 use crate::{
-    dht::{Key, PeerId, Timestamp},
+    dht::{Key, Mode, PeerId, Timestamp},
     event::{NodeIndex, RecordKind},
     format::format_long_duration,
     state::{
@@ -190,16 +190,19 @@ impl State {
 
     /// Returns the k closest of `servers`, which ought to hold a record, closest first.
     ///
-    /// This node competes for a place if it holds the record for someone else, and not every node can have a place. A
-    /// publisher does not, because it sends its record to k others.
+    /// This node competes for a place if it holds the record, and not every node can have a place. Its own record counts
+    /// only where a handover would count it: as the current value on a real server.
     pub fn expected_holders(&self, subject: Subject, mut servers: Vec<PeerId>) -> Vec<PeerId> {
         servers.sort_unstable();
         servers.dedup();
         let records =
             || self.records.with_key(subject.key).filter(|record| Subject::from(*record).kind == subject.kind);
-        let is_held_for_peer = records().next().is_some() && !records().any(|record| record.is_own(&self.session.peer));
+        let is_real_server = self.session.mode == Mode::Server && !self.session.is_demo();
+        let counts = |record: &RecordEntry| {
+            !record.is_own(&self.session.peer) || (is_real_server && self.sightings.is_current_value(record))
+        };
         // An only peer keeps its place, even if k is 1.
-        if is_held_for_peer && servers.len() >= self.session.k.max(2) {
+        if records().next().is_some() && records().all(counts) && servers.len() >= self.session.k.max(2) {
             servers.push(self.session.peer);
         }
 

@@ -99,8 +99,7 @@ impl<'a> Copies<'a> {
         state.expected_holders(Subject::new(self.target.kind, &self.target.key), peers)
     }
 
-    /// Returns whether the network is real, not a demo, and this node is among the k closest. On a real network, this
-    /// node counts among them only if it holds the record for another node.
+    /// Returns whether the network is real, not a demo, and this node is among the k closest.
     fn includes_this_real_node(&self) -> bool {
         !self.scene.knows_all_nodes() && self.closest.contains(&self.scene.state.session.peer)
     }

@@ -47,10 +47,13 @@ pub(super) fn copies_verdict(query: &Query, state: &State) -> Verdict {
 
     let mut text = opening(format_holder_count(copies));
     append_provider_checks(&mut text, copies, &checks);
-    append_local_copy(&mut text, query, copies, best_value, state);
+    let displaced = displaced_peer(query, copies, best_value, state);
+    if displaced.is_none() {
+        append_local_copy(&mut text, query, copies, best_value, state);
+    }
     append_differing_values(&mut text, query, copies, best_value);
     append_group(&mut text, &query.unchecked, "did not report its version", "did not report their versions");
-    append_peers_without_copy(&mut text, query, copies);
+    append_peers_without_copy(&mut text, query, copies, displaced);
     append_undialable_peers(&mut text, copies);
     if let Some(expired) = describe_expired_copies(query, state) {
         let _ = write!(text, "; {expired}");
@@ -165,13 +168,26 @@ fn append_differing_values(text: &mut Message, query: &Query, copies: &CopyRepor
     append_group(text, &unsigned_holders, singular, plural);
 }
 
+/// Returns the peer that needs no copy, because this node has taken its place among the closest.
+fn displaced_peer(query: &Query, copies: &CopyReport, best_value: Option<&[u8]>, state: &State) -> Option<PeerId> {
+    let local_value = state.records.find_value(&query.key)?.value.as_deref()?;
+    if copies.kind != RecordKind::Value || best_value != Some(local_value) || state.session.is_demo() {
+        return None;
+    }
+    let responders = || copies.closest.iter().filter(|copy| copy.failure.is_none());
+    let subject = Subject::new(RecordKind::Value, &query.key);
+    let expected = state.expected_holders(subject, responders().map(|copy| copy.peer).collect());
+    let displaced = responders().find(|copy| !copy.has_record && !expected.contains(&copy.peer))?;
+    expected.contains(&state.session.peer).then_some(displaced.peer)
+}
+
 /// Appends the peers that hold nothing, and those that did not respond.
-fn append_peers_without_copy(text: &mut Message, query: &Query, copies: &CopyReport) {
+fn append_peers_without_copy(text: &mut Message, query: &Query, copies: &CopyReport, displaced: Option<PeerId>) {
     let started_later = |peer: &PeerId| query.truth.as_ref().is_some_and(|truth| truth.late_joiners.contains(peer));
     let (newcomers, others): (Vec<PeerId>, Vec<PeerId>) = copies
         .closest
         .iter()
-        .filter(|copy| !copy.has_record && copy.failure.is_none())
+        .filter(|copy| !copy.has_record && copy.failure.is_none() && Some(copy.peer) != displaced)
         .filter(|copy| copies.kind == RecordKind::Value || !copy.used_open_connection)
         .map(|copy| copy.peer)
         .partition(started_later);
@@ -181,6 +197,9 @@ fn append_peers_without_copy(text: &mut Message, query: &Query, copies: &CopyRep
             RecordKind::Value => append_group(text, &others, "has no copy", "have no copy"),
             RecordKind::Provider => append_group(text, &others, "returned none", "returned none"),
         }
+    }
+    if let Some(peer) = displaced {
+        *text += Message::from("; ") + peer + " has no copy, but this node is closer and has the value";
     }
     append_group(text, &newcomers, "joined after the record was stored", "joined after the record was stored");
 

@@ -253,6 +253,13 @@ impl Sightings {
         }
     }
 
+    /// Returns whether a record is a value, and no other is known to have replaced it.
+    pub(super) fn is_current_value(&self, record: &RecordEntry) -> bool {
+        let log = self.logs.get(&log_id(RecordKind::Value, &record.identity.key));
+        record.identity.provider().is_none()
+            && log.and_then(|log| log.found.as_ref()).is_none_or(|found| found.is_in(record))
+    }
+
     /// Remembers a value that leaves this node's store, because it is still the current one on the peers.
     pub(in crate::state) fn on_removed(&mut self, record: &RecordEntry) {
         if let Some(log) = self.logs.get_mut(&log_id(RecordKind::Value, &record.identity.key))
