@@ -20,12 +20,19 @@ use kadscope_engine::{
     dht::PeerId,
     event::RecordKind,
     state::{
-        Query,
+        Query, State,
         demo::NodeRole,
-        queries::lookup::PeerStage,
+        queries::lookup::{LookupPeer, PeerStage},
         records::holders::{Evidence, Holders, Holding, Providers, Provision, Subject},
     },
 };
+
+/// Returns whether a server has been heard from since a finished query missed its response. The map shows the present.
+pub(super) fn has_recovered(state: &State, query: &Query, request: &LookupPeer) -> bool {
+    let Some((peer, end)) = state.peers.get(&request.id).zip(query.finished) else { return false };
+    let is_heard = request.has_responded_late() || peer.last_seen > Some(request.completed_at.unwrap_or(end).max(end));
+    is_heard && peer.can_store() && !peer.is_silent()
+}
 
 pub(super) struct Copies<'a> {
     scene: &'a Scene<'a>,
@@ -87,12 +94,15 @@ impl<'a> Copies<'a> {
     fn closest_peers(&self, builder: &TreeBuilder) -> Vec<PeerId> {
         let query = self.query;
         let state = self.scene.state;
-        let progress = |peer: &PeerId| Some(query?.lookup()?.peer(peer)?.stage);
+        let has_failed = |id: &PeerId| {
+            let request = query.and_then(|query| Some((query, query.lookup()?.peer(id)?)));
+            request.is_some_and(|(query, peer)| peer.stage == PeerStage::Failed && !has_recovered(state, query, peer))
+        };
         let responders =
             query.into_iter().flat_map(Query::lookup_peers).filter(|peer| peer.stage == PeerStage::Responded);
         let mut peers: Vec<PeerId> = builder.closest_servers().chain(responders.map(|peer| peer.id)).collect();
         peers.extend(self.holdings.keys().filter(|peer| **peer != state.session.peer));
-        peers.retain(|peer| progress(peer) != Some(PeerStage::Failed));
+        peers.retain(|peer| !has_failed(peer));
         peers.retain(|id| {
             state.peers.get(id).is_none_or(|peer| !peer.is_gone() && !peer.is_foreign_server && !peer.is_hidden())
         });

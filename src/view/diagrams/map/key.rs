@@ -5,7 +5,7 @@ use ratatui::layout::Rect;
 use super::{
     arrange_and_draw,
     builder::{Source, TreeBuilder},
-    copies::Copies,
+    copies::{Copies, has_recovered},
     draw_answer_and_tree, draw_tree, lead_with_crawl,
     mark::Mark,
     tree::{Bracket, Center, Request, Tree},
@@ -169,6 +169,7 @@ impl<'a> KeyMap<'a> {
                 _ if next.contains(&peer.id) => Mark::Next,
                 _ if peer.store_status == Some(StoreStatus::Pending) && query.finished.is_none() => Mark::Waiting,
                 PeerStage::Responded => Mark::Responded,
+                _ if self.role != Role::Tour && has_recovered(self.scene.state, query, peer) => continue,
                 _ => match status::Status::for_request(self.scene, query, lookup, peer).mark {
                     status::Mark::Waiting => Mark::Waiting,
                     status::Mark::Silent => Mark::Unresponsive,

@@ -484,19 +484,21 @@ fn lookup_sightings(query: &Query) -> BTreeMap<PeerId, Sighting> {
         let Some(at) = peer.completed_at.or(query.finished) else { continue };
         let is_too_slow =
             || query.lookup().is_some_and(|lookup| lookup.left_behind.contains(&peer.id) || lookup.is_silent(peer, at));
+        let has_responded = peer.stage == PeerStage::Responded || peer.has_responded_late();
         let sighting = match (peer.stage, query.kind) {
             (PeerStage::Failed, _) => Sighting::new(
                 at,
                 Holding::Unchecked,
                 peer.failure.as_ref().map_or_else(String::new, ToString::to_string),
             ),
+            (_, Kind::Get | Kind::Providers) if has_responded && !peer.has_record => {
+                Sighting::from_empty_response(at, RecordKind::for_query(query.kind))
+            }
+            (_, Kind::Providers) if has_responded => Sighting::from_providers(at, Vec::new()),
+            // The value in a late response is not reported.
             (PeerStage::Dialing | PeerStage::Requested, _) if is_too_slow() => {
                 Sighting::new(at, Holding::Unchecked, "did not respond in time")
             }
-            (PeerStage::Responded, Kind::Get | Kind::Providers) if !peer.has_record => {
-                Sighting::from_empty_response(at, RecordKind::for_query(query.kind))
-            }
-            (PeerStage::Responded, Kind::Providers) => Sighting::from_providers(at, Vec::new()),
             _ => continue,
         };
         seen.insert(peer.id, sighting);

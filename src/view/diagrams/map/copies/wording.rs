@@ -1,6 +1,6 @@
 //! Puts the copies of a record into words: the sentences above the map, and the label of its bracket.
 
-use super::Copies;
+use super::{Copies, has_recovered};
 use crate::view::{
     Scene,
     diagrams::map::{mark::Mark, tree::Bracket},
@@ -270,10 +270,15 @@ impl Copies<'_> {
         let query = self.query.filter(|query| query.finished.is_some() && query.kind != Kind::Closest);
         let lookup = query.and_then(Query::lookup);
         let has_responded = |peer: &PeerId| lookup.is_some_and(|lookup| lookup.has_response_from(peer));
-        let was_asked = |peer: &PeerId| lookup.and_then(|lookup| lookup.peer(peer)?.requested_at).is_some();
+        let is_awaited = |id: &PeerId| {
+            let request = query.zip(lookup.and_then(|lookup| lookup.peer(id)));
+            request.is_some_and(|(query, peer)| {
+                peer.requested_at.is_some() && !has_recovered(self.scene.state, query, peer)
+            })
+        };
         let unchecked = self.closest.iter().filter(|peer| !self.is_checked(peer));
         let (silent, others): (Vec<&PeerId>, Vec<&PeerId>) =
-            unchecked.partition(|peer| was_asked(peer) && !has_responded(peer));
+            unchecked.partition(|peer| is_awaited(peer) && !has_responded(peer));
 
         let mut remarks = Vec::new();
         if !silent.is_empty() {
