@@ -4,7 +4,10 @@
 //! A `put` follows each `PUT_VALUE` with a version request if the peer may support versions. Its result waits for the
 //! requests to those peers that have acknowledged the value.
 
-use std::collections::{BTreeMap, HashMap};
+use std::{
+    collections::{BTreeMap, HashMap},
+    time::Instant,
+};
 
 use libp2p::{
     kad::{self, PeerRecord, Record, store::RecordStore as _},
@@ -15,7 +18,7 @@ use super::{FollowUp, Queries, upkeep_runner::send_version_request};
 use crate::{
     dht::{
         Key, PeerId, QueryId, Version,
-        newest::{self, ChosenValue},
+        newest::{self, ChosenValue, Criterion},
     },
     event::{CopyReport, Event},
     node::{
@@ -200,12 +203,20 @@ impl Queries {
         }
     }
 
-    fn choose(&self, ctx: &Context, check: &Check) -> Option<ChosenValue> {
+    /// Chooses among the values of a check. If a version has outdated this node's, upkeep is told.
+    fn choose(&mut self, ctx: &Context, check: &Check) -> Option<ChosenValue> {
         let mut copies: Vec<_> = check.copies.iter().map(FoundCopy::as_value_copy).collect();
         // A tie goes to the first value, so sort them to make the choice independent of which peer responded first.
         copies.sort_by_key(|copy| copy.value);
         let quorum = self.quorum.required_count(ctx.k()).get();
         let choice = newest::choose(&check.key, &copies, quorum, Some(time_of_day::now()))?;
+        let has_lost = check.copies.iter().any(|copy| copy.holder == ctx.local_peer_id && copy.value != choice.value);
+        if has_lost
+            && choice.criterion == Some(Criterion::Version)
+            && let Some(upkeep) = self.upkeep()
+        {
+            upkeep.on_newer_value_seen(&check.key, Instant::now());
+        }
         Some(ChosenValue { value: choice.value.to_vec(), criterion: choice.criterion? })
     }
 }

@@ -215,14 +215,18 @@ impl Upkeep {
             Reply::Holds { stamp, .. } if stamp.digest == held.stamp.digest && stamp > held.stamp => {
                 node.set_version(key, stamp.version);
             }
-            // The peer offers its newer value back only to servers, and this node may be a client. So make the record
-            // due now: its lookup will fetch that value.
+            // The peer offers its newer value back only to servers, and this node may be a client.
             Reply::Holds { stamp, .. } if stamp.is_newer_than(held.stamp) && offer.detail == Detail::Publication => {
-                self.schedule.advance(&RecordName::value(key.clone()), now);
+                self.on_newer_value_seen(key, now);
             }
             Reply::Dropped(stamp) if stamp.is_newer_than(held.stamp) => self.on_newer_value_dropped(key, stamp, node),
             _ => {}
         }
+    }
+
+    /// Makes a record due now, so that its lookup fetches the newer value.
+    pub(in crate::node) fn on_newer_value_seen(&mut self, key: &Key, now: Instant) {
+        self.schedule.advance(&RecordName::value(key.clone()), now);
     }
 
     fn on_publication_ended(&mut self, peer: PeerId, key: &Key, doubt: Option<Doubt>) {
