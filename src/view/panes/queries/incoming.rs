@@ -21,7 +21,7 @@ use crate::{
     },
 };
 use kadscope_engine::{
-    dht::{Direction, Key, PeerId, Reply, RpcKind, Timestamp},
+    dht::{Direction, PeerId, Reply, RpcKind, Timestamp},
     format::{pluralize, preview_value_with_limit},
     state::{
         peers::turnover::{Turnover, TurnoverKind},
@@ -172,10 +172,7 @@ fn describe(scene: &Scene, request: &ReceivedRequest) -> String {
         (RpcKind::PutValue | RpcKind::AddProvider, Some(Reply::Refused)) => format!("sent {key}, which was refused"),
         (RpcKind::PutValue | RpcKind::AddProvider, Some(Reply::Ignored)) => format!("sent {key}, which was ignored"),
         (RpcKind::PutValue | RpcKind::AddProvider, Some(Reply::Passed)) => format!("sent {key} to the program"),
-        (RpcKind::PutValue, _) => match request.key.as_ref().and_then(|key| stored_value(scene, request, key)) {
-            Some(value) => format!("stored {key} = {value}"),
-            None => format!("stored {key}"),
-        },
+        (RpcKind::PutValue, _) => describe_store(scene, request, &key).unwrap_or_else(|| format!("stored {key}")),
         (RpcKind::AddProvider, _) => format!("provides {key}"),
         (RpcKind::GetValue, Some(Reply::Value)) => format!("fetched {key}"),
         (RpcKind::GetValue, Some(_)) => format!("requested {key}, not stored here"),
@@ -187,22 +184,24 @@ fn describe(scene: &Scene, request: &ReceivedRequest) -> String {
     }
 }
 
-/// Returns a preview of the value that a `PUT_VALUE` request stored.
+/// Says which value a `PUT_VALUE` request stored under the key with this `label`.
 ///
 /// The request log does not keep values, so this reads the store, and returns `None` if the record has since been
 /// overwritten or removed.
-fn stored_value(scene: &Scene, request: &ReceivedRequest, key: &Key) -> Option<String> {
+fn describe_store(scene: &Scene, request: &ReceivedRequest, label: &str) -> Option<String> {
     /// How much later than a request a record may arrive and still be attributed to that request. The two are reported
     /// separately, in either order.
     const MAX_SKEW: Duration = Duration::from_millis(100);
 
-    let record = scene.state.records.find(&RecordIdentity::new(key.clone(), None))?;
+    let record = scene.state.records.find(&RecordIdentity::new(request.key.clone()?, None))?;
     let is_current = record.sender() == Some(request.peer) && record.last_arrived_at()?.since(request.at) <= MAX_SKEW;
     if !is_current {
         return None;
     }
-    let value = record.value.as_ref()?;
-    Some(text::escape(&preview_value_with_limit(value, MAX_TEXT_WIDTH)).into_owned())
+    let preview = preview_value_with_limit(record.value.as_ref()?, MAX_TEXT_WIDTH);
+    let value = text::escape(&preview);
+    let is_update = record.changed_at.is_some_and(|at| request.at.since(at) <= MAX_SKEW);
+    Some(if is_update { format!("changed {label} to {value}") } else { format!("stored {label} = {value}") })
 }
 
 /// Returns a row with the incoming requests per second, averaged over the current and the previous
