@@ -23,7 +23,7 @@ use kadscope_engine::{
 const SHOWN_FOR: Duration = Duration::from_secs(30);
 /// Peers that do the same within this time of the newest one share the line.
 const MERGE_WINDOW: Duration = Duration::from_secs(10);
-const MAX_NAMED_PEERS: usize = 3;
+const MAX_NAMED_PEERS: usize = 4;
 
 /// The newest arrival or departure, and the others like it.
 pub(crate) struct TurnoverLine {

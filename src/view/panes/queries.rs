@@ -93,9 +93,10 @@ fn title(scene: &Scene, inside: Rect, has_detail: bool) -> Vec<Part> {
         let activity = if state.paused.is_some() { "paused" } else { "in flight" };
         title.push(part(1, format!("{in_flight} {activity}"), theme.active));
     }
-    if state.queries.len() > in_flight {
+    let done = rows::count(scene).saturating_sub(in_flight);
+    if done > 0 {
         let qualifier = if state.queries.has_overflowed() { "last " } else { "" };
-        title.push(part(2, format!("{qualifier}{} done", state.queries.len() - in_flight), theme.quiet));
+        title.push(part(2, format!("{qualifier}{done} done"), theme.quiet));
     }
     let received = usize::try_from(state.requests.received_count()).unwrap_or(usize::MAX);
     if received > 0 {

@@ -27,10 +27,6 @@ pub enum TurnoverKind {
 }
 
 impl TurnoverKind {
-    pub fn is_arrival(self) -> bool {
-        matches!(self, Self::Joined | Self::Back)
-    }
-
     pub fn is_handover(self) -> bool {
         matches!(self, Self::Handover { .. })
     }

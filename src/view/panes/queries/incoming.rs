@@ -40,9 +40,6 @@ const HIGHLIGHTED_FOR: Duration = Duration::from_secs(3);
 const BUSY_PERIOD: Duration = Duration::from_secs(10);
 const MAX_CALM_REQUESTS: usize = 12;
 const MAX_TEXT_WIDTH: usize = 24;
-/// A handover within this time after a peer's arrival belongs to that arrival.
-const HANDOVER_DELAY: Duration = Duration::from_secs(10);
-
 /// Returns the incoming requests that are more recent than `within`, newest first, except for `FIND_NODE` requests.
 fn recent<'a>(scene: &Scene<'a>, within: Duration) -> impl Iterator<Item = &'a ReceivedRequest> {
     let now = scene.now;
@@ -76,8 +73,7 @@ pub(super) fn count(scene: &Scene, area: Rect) -> u16 {
 
 /// Draws up to `max_rows` of the latest activity. Returns the area below them.
 pub(super) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene, max_rows: u16) -> Rect {
-    let mut activities: Vec<Activity> =
-        recent_turnover(scene).map(|turnover| Activity::from_turnover(scene, turnover)).collect();
+    let mut activities: Vec<Activity> = recent_turnover(scene).map(Activity::from_turnover).collect();
     let mut max_rows = usize::from(max_rows);
     let mut rest = area;
     if !is_busy(scene) {
@@ -90,7 +86,7 @@ pub(super) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene, max_rows: u16
         max_rows -= 1;
         rest = below;
     }
-    activities.sort_by_key(|activity| Reverse(activity.listed_at));
+    activities.sort_by_key(|activity| Reverse(activity.at));
 
     for activity in activities.iter().take(max_rows) {
         let (row, below) = split_top(rest, 1);
@@ -103,8 +99,6 @@ pub(super) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene, max_rows: u16
 
 struct Activity {
     at: Timestamp,
-    /// The time by which the row is sorted.
-    listed_at: Timestamp,
     peer: PeerId,
     /// The rest of a sentence that starts with the peer's name.
     predicate: String,
@@ -114,10 +108,10 @@ struct Activity {
 impl Activity {
     fn from_request(scene: &Scene, request: &ReceivedRequest) -> Self {
         let target = ClickTarget::Row(Pane::Requests, Row::Request(request.number), None);
-        Self { at: request.at, listed_at: request.at, peer: request.peer, predicate: describe(scene, request), target }
+        Self { at: request.at, peer: request.peer, predicate: describe(scene, request), target }
     }
 
-    fn from_turnover(scene: &Scene, &Turnover { at, peer, kind }: &Turnover) -> Self {
+    fn from_turnover(&Turnover { at, peer, kind }: &Turnover) -> Self {
         let predicate = match kind {
             TurnoverKind::Joined => "joined".to_owned(),
             TurnoverKind::Back => "is back".to_owned(),
@@ -130,18 +124,8 @@ impl Activity {
                 format!("got {} from you", pluralize(count, "value"))
             }
         };
-        let arrival = if kind.is_handover() { arrival_before(scene, peer, at) } else { None };
-        // A handover goes just below the arrival that caused it, so as not to push that out of a short list.
-        let listed_at = arrival.map_or(at, |arrival| arrival.before(Duration::from_micros(1)));
-        Self { at, listed_at, peer, predicate, target: ClickTarget::Row(Pane::Peers, Row::Peer(peer), None) }
+        Self { at, peer, predicate, target: ClickTarget::Row(Pane::Peers, Row::Peer(peer), None) }
     }
-}
-
-/// Returns when a peer arrived, if that was shortly before `time`.
-fn arrival_before(scene: &Scene, peer: PeerId, time: Timestamp) -> Option<Timestamp> {
-    let arrival =
-        recent_turnover(scene).find(|entry| entry.kind.is_arrival() && entry.peer == peer && entry.at <= time)?;
-    (time.since(arrival.at) < HANDOVER_DELAY).then_some(arrival.at)
 }
 
 fn activity_line(scene: &Scene, activity: &Activity, width: usize) -> Line<'static> {

@@ -48,9 +48,10 @@ impl<'a> VisibleQueries<'a> {
 
         let used: usize = upper.rows.iter().map(|query| height_of(query)).sum();
         let remaining = if hidden_running > 0 { reserved } else { height.saturating_sub(used) };
+        finished = without_successful_upkeep(scene, finished);
         let finished_count = finished.len();
         if !frame::has_focus(scene, Pane::Queries) {
-            finished = chooser.without_surplus_routine(without_successful_upkeep(scene, finished), remaining);
+            finished = chooser.without_surplus_routine(finished, remaining);
         }
         let lower = chooser.window(&finished, remaining, clicked_line.map(|line| line.saturating_sub(to_u16(used))));
 
