@@ -515,7 +515,12 @@ impl Peers {
             if peer.direction == Some(Direction::In) {
                 // A peer that dialed this node may have moved, so the addresses that it reports take precedence.
                 let previous = mem::take(&mut peer.addresses);
-                peer.add_addresses(addresses);
+                // Its other hosts may be out of reach, such as that of a VPN.
+                let host = peer.inbound_address.as_ref().and_then(|address| address.iter().next());
+                let (at_host, others): (Vec<_>, Vec<_>) =
+                    addresses.into_iter().partition(|address| address.iter().next() == host);
+                peer.add_addresses(at_host);
+                peer.add_addresses(others);
                 peer.add_addresses(previous);
             } else {
                 peer.add_addresses(addresses);
