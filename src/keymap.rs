@@ -362,6 +362,10 @@ fn key_action(key: &KeyEvent, ui: &Ui) -> Option<Action> {
 /// Returns the action that a key is currently bound to.
 fn bound_action(key: &KeyEvent, ui: &Ui) -> Option<Action> {
     let pressed = normalize_key(key, Platform::CURRENT);
+    // The blank-screen button of a presentation remote sends this.
+    if ui.is_presenting() && pressed == (KeyCode::Char('.'), KeyModifiers::NONE) {
+        return None;
+    }
     active_bindings(ui)
         .flat_map(|binding| binding.chords)
         .find(|(code, modifiers, _)| (*code, *modifiers) == pressed)
