@@ -26,6 +26,11 @@ pub trait Replayable: Clone + Send + Sync + 'static {
         false
     }
 
+    /// Returns the number of items that a clone has to copy.
+    fn item_count(&self) -> usize {
+        0
+    }
+
     /// Reports a part of the recording that cannot be read.
     fn add_notice(&mut self, text: String, at: Timestamp);
 }

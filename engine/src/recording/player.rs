@@ -27,6 +27,10 @@ const FINGERPRINT_BYTES: u64 = 128;
 const MAX_CHECKPOINTS: usize = 64;
 /// A viewer keeps fewer, because it may run for days beside a busy node, and rarely seeks.
 const MAX_CHECKPOINTS_WHILE_FOLLOWING: usize = 16;
+/// The limit on the items of all checkpoints together. An identified peer takes almost 2 kB.
+const MAX_CHECKPOINT_ITEMS: usize = 100_000;
+/// This many checkpoints may be kept however large they are.
+const MIN_CHECKPOINTS: usize = 4;
 /// The initial number of events between two checkpoints. It doubles whenever there are too many checkpoints.
 const INITIAL_CHECKPOINT_SPACING: u64 = 1_024;
 const MAX_TIMELINE_MARKS: usize = 512;
@@ -361,7 +365,7 @@ struct Index<S> {
     last_event_age: Duration,
 }
 
-impl<S> Index<S> {
+impl<S: Replayable> Index<S> {
     fn new(first_checkpoint: Checkpoint<S>, max_checkpoints: usize) -> Self {
         Self {
             checkpoints: vec![first_checkpoint],
@@ -376,7 +380,9 @@ impl<S> Index<S> {
     /// Adds a checkpoint. If there are then too many, drops every other one and doubles the spacing.
     fn add_checkpoint(&mut self, checkpoint: Checkpoint<S>) {
         self.checkpoints.push(checkpoint);
-        if self.checkpoints.len() > self.max_checkpoints {
+        let item_count: usize = self.checkpoints.iter().map(|checkpoint| checkpoint.state.item_count()).sum();
+        let limit = if item_count > MAX_CHECKPOINT_ITEMS { MIN_CHECKPOINTS } else { self.max_checkpoints };
+        if self.checkpoints.len() > limit {
             self.checkpoints = self.checkpoints.drain(..).step_by(2).collect();
             self.checkpoint_spacing *= 2;
         }

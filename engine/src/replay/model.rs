@@ -270,6 +270,10 @@ impl ReplayModel {
 }
 
 impl Replayable for ReplayModel {
+    fn item_count(&self) -> usize {
+        self.state().map_or(0, |state| state.peers.stored_count())
+    }
+
     fn apply(&mut self, mut event: Event, at: Timestamp) -> Milestone {
         // Older recordings do not list the faults with each query.
         if let Event::Truth { query, truth } = &mut event

@@ -241,6 +241,11 @@ impl Peers {
         self.iter().chain(self.hidden.iter().filter_map(|id| self.by_id.get(id)))
     }
 
+    /// Returns the number of peers, including the hidden ones.
+    pub(crate) fn stored_count(&self) -> usize {
+        self.by_id.len()
+    }
+
     /// Returns the peers that follow `id` in display order, or all peers if `id` is unknown.
     ///
     /// The cost per item does not depend on the number of peers.
