@@ -97,7 +97,7 @@ impl Overlay {
     pub(crate) fn draw(mut self, canvas: &mut Canvas, scene: &Scene) {
         // Whether the tree has replaced the lookup is known only after the pane has been drawn.
         let is_about_queries = matches!(scene.ui.explained_topic(), Some(Topic::Screen | Topic::Pane(Pane::Queries)));
-        if is_about_queries && canvas.has_replaced_lookup {
+        if is_about_queries && canvas.drawn.has_replaced_lookup {
             self.explanation = texts::key_map(scene);
         }
 

@@ -7,10 +7,13 @@ use ratatui::{
 
 use super::svg;
 use crate::{
-    ui::Pane,
+    ui::{Pane, lists::node_list::NodesView},
     view::{
         Palette, Scene, Theme,
-        diagrams::{lookup, map},
+        diagrams::{
+            lookup,
+            map::{self, CurrentMap},
+        },
         draw,
         panes::queries::idle::LessonFigure,
         widgets::{
@@ -36,23 +39,38 @@ pub fn capture(scene: &Scene, drawing: ScreenFormat, width: u16, height: u16) ->
     match drawing {
         ScreenFormat::Text { diagram_only } => {
             let scene = &Scene { is_text_capture: true, ..*scene };
-            to_text(&if diagram_only { render_figure(scene, width) } else { render_screen(scene) })
+            to_text(&if diagram_only { render_figure(scene, width, height) } else { render_screen(scene) })
         }
         ScreenFormat::Svg { is_light, diagram_only } => {
             let palette = if is_light || scene.theme.is_light() { Palette::LIGHT } else { Palette::DARK };
             let scene = &Scene { theme: &Theme::color(), ..*scene };
-            svg::render_svg(&if diagram_only { render_figure(scene, width) } else { render_screen(scene) }, &palette)
+            svg::render_svg(
+                &if diagram_only { render_figure(scene, width, height) } else { render_screen(scene) },
+                &palette,
+            )
         }
     }
 }
 
-fn render_figure(scene: &Scene, width: u16) -> Buffer {
+/// Renders the diagram that a screen of this size shows.
+fn render_figure(scene: &Scene, width: u16, height: u16) -> Buffer {
+    let Scene { state, ui, .. } = *scene;
+    let mut has_replaced_lookup = false;
+    render(width, height, |frame| has_replaced_lookup = draw(frame, scene).has_replaced_lookup);
+    let outdated_query = ui.followed_query(state).filter(|_| has_replaced_lookup);
+    let shows_map = ui.top_page().is_none() && ui.pane() == Pane::Nodes && ui.nodes_view() == NodesView::Map;
+
     let mut buffer = render_cropped(Size::new(width, FIGURE_HEIGHT), |canvas, area| {
         let (figure, legend_line) = split_top(area, area.height - 1);
         let (compact_area, _) = split_top(figure, MAP_HEIGHT);
-        let legend = match LessonFigure::new(scene, compact_area) {
-            Some(lesson_figure) => lesson_figure.draw(canvas, compact_area, scene),
-            None => draw_lookup_or_map(canvas, figure, scene),
+        let legend = if shows_map && map::fits(compact_area) {
+            map::draw_network(canvas, compact_area, scene)
+        } else if let Some(lesson_figure) = LessonFigure::new(scene, compact_area) {
+            lesson_figure.draw(canvas, compact_area, scene)
+        } else if let Some(tree) = outdated_query.and_then(|query| CurrentMap::fit(scene, query, compact_area)) {
+            tree.draw(canvas, compact_area, scene)
+        } else {
+            draw_lookup_or_map(canvas, figure, scene)
         };
         canvas.render_widget(legend.to_line(scene, width.into()), legend_line);
     });

@@ -217,7 +217,7 @@ fn draw_list(
     for (line_index, (row, query)) in (0..).zip(visible.rows()) {
         let (row_area, below) = split_top(rest, 1);
         let is_followed = followed.is_some_and(|followed| followed.id == query.id);
-        let is_drawn = is_followed && !canvas.has_replaced_lookup;
+        let is_drawn = is_followed && !canvas.drawn.has_replaced_lookup;
         let text_area = padded(row_area);
         canvas.render_widget(list_row(scene, query, is_drawn, name_width, text_area.width.into()), text_area);
         canvas.add_click_target(row_area, ClickTarget::Row(Pane::Queries, row, Some(line_index)));

@@ -29,6 +29,8 @@ pub struct FrameInfo {
     pub is_animated: bool,
     /// Whether the window is so small that the panes are tabs.
     pub has_tabs: bool,
+    /// Whether the Queries pane shows the tree of a key in place of its lookup.
+    pub has_replaced_lookup: bool,
 }
 
 impl FrameInfo {
@@ -58,8 +60,6 @@ pub(crate) struct Canvas<'a, 'b> {
     pub(crate) lacks_rows: bool,
     /// Whether the header has shown this node's address, so that the Peers pane need not.
     pub(crate) has_own_address: bool,
-    /// Whether the Queries pane shows the tree of a key in place of its lookup.
-    pub(crate) has_replaced_lookup: bool,
     /// The legend entries of the glyphs drawn so far, each with the area of its pane. The `?` overlay lists them.
     pub(crate) glyphs: Vec<(Rect, LegendEntry)>,
 }
@@ -73,7 +73,6 @@ impl<'a, 'b> Canvas<'a, 'b> {
             rows_for_long_result: 0,
             lacks_rows: false,
             has_own_address: false,
-            has_replaced_lookup: false,
             glyphs: Vec::new(),
         }
     }

@@ -43,7 +43,7 @@ pub(super) fn replace_lookup(canvas: &mut Canvas, area: Rect, scene: &Scene, que
     let heights = ListHeights::with_total(scene, area, query, list_rows);
     let map = CurrentMap::fit(scene, query, padded(split_top(area, heights.total()).1))?;
 
-    canvas.has_replaced_lookup = true;
+    canvas.drawn.has_replaced_lookup = true;
     let rest = draw_lists(canvas, area, scene, Some(query), &heights);
     Some(map.draw(canvas, padded(rest), scene))
 }
