@@ -137,7 +137,7 @@ fn format_record(record: &RecordEntry, state: &State, demo: &DemoNetwork, now: T
 }
 
 /// Lists the peers that the node knows, with connected peers first.
-fn format_peers(SessionView { state, demo, .. }: SessionView) -> String {
+fn format_peers(SessionView { state, demo, now, .. }: SessionView) -> String {
     let mut lines = vec![pluralize(state.peers.iter().count(), "peer")];
     for peer in state.peers.iter() {
         let status = match peer.status {
@@ -148,7 +148,8 @@ fn format_peers(SessionView { state, demo, .. }: SessionView) -> String {
         };
         let agent = peer.agent.as_deref().map(|agent| format!(", {agent}")).unwrap_or_default();
         let claim = peer.name.as_deref().map(|name| format!(", claims the name {name}")).unwrap_or_default();
-        lines.push(format!("{}: {status}, cpl {}{agent}{claim}", peer_name(demo, &peer.id), peer.cpl));
+        let role = peer.other_role(now).map(|role| format!(", {role}")).unwrap_or_default();
+        lines.push(format!("{}: {status}, cpl {}{agent}{claim}{role}", peer_name(demo, &peer.id), peer.cpl));
     }
     lines.join("\n")
 }

@@ -13,6 +13,7 @@ mod network_size;
 pub mod newest;
 mod quirks;
 mod region;
+mod role;
 mod signed;
 mod version;
 
@@ -36,6 +37,7 @@ pub use network_size::{SizeEstimate, SizeEstimator};
 pub use quirks::AgentQuirks;
 pub(crate) use quirks::PROBE_AGENT_SUFFIX;
 pub use region::{RegionPutSummary, RegionSearch, estimate_network_size, region_bits};
+pub use role::{OtherRole, is_kademlia, serves_other_dht};
 pub use signed::{Flaw, SignedValue, describe_record_value, format_if_shortened};
 pub use version::{Digest, Stamp, Version};
 

@@ -6,12 +6,12 @@ use serde::{Deserialize, Serialize};
 
 use crate::{
     dht::{
-        Failure, Key, Multiaddr, PeerId, Position, RpcKind, describe_record_value,
+        Failure, Key, Multiaddr, OtherRole, PeerId, Position, RpcKind, describe_record_value,
         field::{self, deserialize_optional_failure, is_default, millis, seconds},
         name::display_key,
     },
     event::CONNECTION_LIMIT_HINT,
-    format::{Message, format_peer_count, format_short_duration, pluralize},
+    format::{Message, format_peer_count, format_short_duration, pluralize, sanitize_input},
 };
 
 /// The maximum number of peers that a message lists.
@@ -27,7 +27,7 @@ pub const PING_ROUND_TRIPS: usize = 5;
 pub const KEY_REPORT_REQUESTS: [RpcKind; 2] = [RpcKind::GetValue, RpcKind::GetProviders];
 
 /// The timings measured by `ping`.
-#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+#[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 pub struct PingReport {
     /// The peer, or `None` if the address contains no peer ID and no peer was reached there.
     #[serde(default, with = "field", skip_serializing_if = "Option::is_none")]
@@ -40,6 +40,12 @@ pub struct PingReport {
     pub identify: Option<Duration>,
     #[serde(rename = "rtt_ms", default, with = "millis")]
     pub round_trips: Vec<Duration>,
+    /// What the peer has identified itself as, unless that is a server of this DHT.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub role: Option<OtherRole>,
+    /// The Kademlia protocol that such a peer serves instead.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub other_protocol: Option<String>,
     /// The reason why the ping ended early.
     #[serde(flatten, deserialize_with = "deserialize_optional_failure")]
     pub failure: Option<Failure>,
@@ -132,6 +138,9 @@ pub struct RemoteTable {
     /// the table changed while it was read, or the peer fabricates entries.
     #[serde(default, skip_serializing_if = "is_default")]
     pub contradictions: u32,
+    /// Whether the requests came from this node itself, which no response includes.
+    #[serde(rename = "open_connection", default, skip_serializing_if = "is_default")]
+    pub used_open_connection: bool,
     /// The non-empty buckets, ordered by common prefix length with the peer.
     #[serde(default)]
     pub buckets: Vec<RemoteBucket>,
@@ -166,6 +175,7 @@ impl RemoteTable {
             elapsed,
             is_exact: false,
             contradictions: 0,
+            used_open_connection: false,
             buckets: Vec::new(),
             failure: Some(failure),
         }
@@ -213,7 +223,7 @@ impl RemoteTable {
 
 impl From<&PingReport> for Message {
     fn from(report: &PingReport) -> Self {
-        let PingReport { peer, connect, identify, round_trips, failure } = report;
+        let PingReport { peer, connect, identify, round_trips, role, other_protocol, failure } = report;
         let mut message = peer.map(|peer| Self::from(peer) + ": ").unwrap_or_default();
 
         message += match (connect.map(format_short_duration), identify.map(format_short_duration)) {
@@ -232,7 +242,7 @@ impl From<&PingReport> for Message {
             let formatted: Vec<String> = round_trips.iter().copied().map(format_short_duration).collect();
             message += format!(", round trips {}", formatted.join(", "));
         }
-        match (failure, round_trips.len()) {
+        let message = match (failure, round_trips.len()) {
             (None, _) => message,
             (Some(Failure::NoProtocol), 0) => {
                 message + "; the peer is up, but does not support ping. To check its DHT, use `ask PEER KEY`"
@@ -241,6 +251,14 @@ impl From<&PingReport> for Message {
             (Some(failure), count) => {
                 message + format!("; {count} of {PING_ROUND_TRIPS} succeeded before one failed: {failure}")
             }
+        };
+        match (role, other_protocol.as_deref().map(sanitize_input)) {
+            (None, _) => message,
+            (Some(_), None) => message + ". It is a client, or does not support Kademlia",
+            (Some(OtherRole::Client), Some(other)) => {
+                message + format!(". It is a client of this DHT, and serves {other}")
+            }
+            (Some(OtherRole::OtherDht), Some(other)) => message + format!(". It serves another DHT, {other}"),
         }
     }
 }

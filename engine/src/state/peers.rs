@@ -24,12 +24,12 @@ use crate::{
     command::MIN_PEER_SUFFIX_LEN,
     dht::{
         AgentQuirks, Bucket, Direction, Failure, GREETING_DELAY, Multiaddr, PeerId, Position, Timestamp, Via,
-        agent::Agent, has_said_goodbye,
+        agent::Agent, has_said_goodbye, serves_other_dht,
     },
     format::confusable::appearance,
 };
 pub(super) use peer::{LEFT, is_goodbye};
-use peer::{Role, Standing, serves_other_dht};
+use peer::{Role, Standing};
 
 /// The limit on stored peers, which exceeds the size of the public network and takes about 60 MB. Beyond it, a hidden
 /// peer is evicted, or else the last one in display order.

@@ -123,6 +123,9 @@ fn write_summary(page: &mut PageWriter, scene: &Scene, read: &TableSnapshot, add
 
 /// Says that `table` lacks this node, and where a server would belong.
 fn explain_absence(state: &State, table: &RemoteTable) -> String {
+    if table.used_open_connection {
+        return "unknown, because the peer never returns the node that asks".to_owned();
+    }
     let absence = "not in the peer's table";
     if state.session.mode != Mode::Server {
         return absence.to_owned();

@@ -115,6 +115,7 @@ enum ClientEvent {
 pub(super) struct LatencySamples {
     /// How long identify took, or `None` if it never completed.
     pub(super) identify_time: Option<Duration>,
+    pub(super) identified: Option<IdentifyInfo>,
     pub(super) round_trips: Vec<Duration>,
     /// The reason why there are fewer round trips than requested.
     pub(super) failure: Option<Failure>,
@@ -270,7 +271,12 @@ impl Client {
         }
 
         let _ = timeout_at(started_at + IDENTIFY_TIMEOUT, self.wait_for_identify()).await;
-        LatencySamples { identify_time: self.identified_at.map(|time| time - started_at), round_trips, failure }
+        LatencySamples {
+            identify_time: self.identified_at.map(|time| time - started_at),
+            identified: self.identify_info.clone(),
+            round_trips,
+            failure,
+        }
     }
 
     async fn echo(&mut self) -> Result<Duration, Failure> {

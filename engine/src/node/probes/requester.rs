@@ -18,7 +18,8 @@ use super::{
 use crate::{
     command::DirectQuery,
     dht::{
-        AddressScope, AgentQuirks, Circuit, Direction, Failure, Key, Multiaddr, NodeEvent, PeerId, Phase, Rpc, RpcKind,
+        AddressScope, AgentQuirks, Circuit, Direction, Failure, Key, Multiaddr, NodeEvent, OtherRole, PeerId, Phase,
+        Rpc, RpcKind, is_kademlia, serves_other_dht,
     },
     event::{
         CommandReply, Event, KEY_REPORT_REQUESTS, KeyReport, PING_ROUND_TRIPS, PingReport, RemoteEntry, RemoteTable,
@@ -218,13 +219,22 @@ impl Requester {
     }
 
     async fn ping(&self, mut client: Client) -> CommandReply {
-        let LatencySamples { identify_time, round_trips, failure } = client.measure_latency(PING_ROUND_TRIPS).await;
+        let LatencySamples { identify_time, identified, round_trips, failure } =
+            client.measure_latency(PING_ROUND_TRIPS).await;
         let has_responded = failure.is_none() || !round_trips.is_empty();
+        let other = identified.filter(|info| !info.protocols.contains(&self.config.protocol));
+        let role = other.as_ref().map(|info| {
+            let is_foreign =
+                serves_other_dht(&info.protocols, AgentQuirks::from_agent(&info.agent), &self.config.protocol);
+            if is_foreign { OtherRole::OtherDht } else { OtherRole::Client }
+        });
         let report = Box::new(PingReport {
             peer: Some(client.peer),
             connect: client.connect_time,
             identify: identify_time,
             round_trips,
+            role,
+            other_protocol: other.and_then(|info| info.protocols.into_iter().find(|protocol| is_kademlia(protocol))),
             failure,
         });
 
@@ -262,6 +272,7 @@ impl Requester {
         let mut reader = TableReader::new(peer);
         let mut failure = None;
         let mut can_reconnect = true;
+        let mut used_open_connection = client.is_borrowed();
 
         while let Some(key) = reader.next_key() {
             let mut result = self.find_node(&mut client, key.clone(), deadline).await;
@@ -269,6 +280,7 @@ impl Requester {
                 can_reconnect = false;
                 if let Ok(Ok(new_client)) = timeout_at(deadline, self.reconnect(client.address.clone())).await {
                     client = new_client;
+                    used_open_connection |= client.is_borrowed();
                     result = self.find_node(&mut client, key, deadline).await;
                 }
             }
@@ -291,6 +303,7 @@ impl Requester {
             elapsed: started_at.elapsed(),
             is_exact: reader.is_exact(),
             contradictions: u32::try_from(reader.contradictions()).unwrap_or(u32::MAX),
+            used_open_connection,
             failure,
         };
 
@@ -425,8 +438,7 @@ pub(super) fn failure_report(
 ) -> Option<Event> {
     let event = match query {
         DirectQuery::Ping => {
-            let report =
-                PingReport { peer, connect: None, identify: None, round_trips: Vec::new(), failure: Some(failure) };
+            let report = PingReport { peer, failure: Some(failure), ..PingReport::default() };
             Event::Pinged(Box::new(report))
         }
         DirectQuery::Key(key) => Event::KeyReport(Box::new(KeyReport {

@@ -5,8 +5,8 @@ use std::{cmp::Reverse, collections::BTreeSet, time::Duration};
 use super::{Classification, SortKey};
 use crate::{
     dht::{
-        AgentQuirks, Direction, Failure, LAN_PROTOCOL, Multiaddr, PROBE_AGENT_SUFFIX, PROTOCOL, PeerId, Position,
-        Timestamp, Via, Way, strip_peer_id,
+        Direction, Failure, LAN_PROTOCOL, Multiaddr, PROBE_AGENT_SUFFIX, PeerId, Position, Timestamp, Via, Way,
+        has_said_goodbye, is_kademlia, strip_peer_id,
     },
     state::time_series::TimeSeries,
 };
@@ -272,6 +272,17 @@ impl Peer {
         self.is_server == Some(false) && (self.is_foreign_server || self.was_foreign_server)
     }
 
+    /// Returns "client" or "other DHT" unless the peer is a server of this DHT, or may be one that is saying goodbye.
+    pub fn other_role(&self, now: Timestamp) -> Option<&'static str> {
+        let is_leaving =
+            self.stopped_serving_at.is_some_and(|at| has_said_goodbye(now.since(at), &Failure::ClosedThere));
+        if self.is_in_other_dht() {
+            Some(PeerCondition::OtherDht.word())
+        } else {
+            (self.is_server == Some(false) && !is_leaving).then_some("client")
+        }
+    }
+
     /// Returns whether lists, counts and the tree leave the peer out.
     pub fn is_hidden(&self) -> bool {
         self.standing == Standing::Past && !self.is_in_table
@@ -342,44 +353,9 @@ impl Peer {
     }
 }
 
-/// Returns whether a peer that does not serve `dht_protocol` belongs to another DHT, rather than being a client.
-pub(super) fn serves_other_dht(protocols: &[String], quirks: AgentQuirks, dht_protocol: &str) -> bool {
-    let is_also_in_this_dht =
-        |protocol: &str| quirks.joins_both_ipfs_dhts && protocol == LAN_PROTOCOL && dht_protocol == PROTOCOL;
-    protocols.iter().any(|protocol| is_kademlia(protocol) && !is_also_in_this_dht(protocol))
-}
-
-/// Returns whether a protocol belongs to any Kademlia DHT.
-///
-/// All known protocol names contain `/kad/`, except for Substrate's, which end in `/kad`.
-fn is_kademlia(protocol: &str) -> bool {
-    protocol.contains("/kad/") || protocol.ends_with("/kad")
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
-
-    #[test]
-    fn protocol_of_any_dht_is_kademlia() {
-        for protocol in ["/ipfs/kad/1.0.0", "/fil/kad/testnetnet/kad/1.0.0", "/ksmcc3/kad"] {
-            assert!(is_kademlia(protocol), "{protocol}");
-        }
-        for protocol in ["/ipfs/ping/1.0.0", "/my/kadabra", "/x/kad-like"] {
-            assert!(!is_kademlia(protocol), "{protocol}");
-        }
-    }
-
-    #[test]
-    fn kubo_behind_nat_is_a_client_of_the_public_dht() {
-        let protocols = ["/ipfs/ping/1.0.0", LAN_PROTOCOL].map(str::to_owned);
-        let is_foreign =
-            |agent, dht_protocol| serves_other_dht(&protocols, AgentQuirks::from_agent(agent), dht_protocol);
-
-        assert!(!is_foreign("kubo/0.40.0/desktop", PROTOCOL));
-        assert!(is_foreign("kubo/0.40.0/desktop", "/chat/kad/1.0.0"));
-        assert!(is_foreign("kadscope/0.1.0", PROTOCOL), "other programs join only the DHT that they serve");
-    }
 
     #[test]
     fn connected_peer_is_gone_after_unanswered_ping() {

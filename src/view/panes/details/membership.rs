@@ -6,7 +6,7 @@ use crate::view::{
     widgets::{names, page_writer::Answer, peer_status::dialable_address, text},
 };
 use kadscope_engine::{
-    dht::{Change, ChangeCause, Obstacle, PeerId, RoutingChange, Timestamp, Via},
+    dht::{Change, ChangeCause, LAN_PROTOCOL, Obstacle, PeerId, RoutingChange, Timestamp, Via},
     state::{Peer, PeerStatus},
 };
 
@@ -95,6 +95,9 @@ fn why_ineligible(scene: &Scene, peer: &Peer) -> Option<String> {
         (Some(Obstacle::Manual), _) => "The program adds peers manually, and has not added this one.",
         _ if peer.is_excluded => "It belongs to IPFS, and would pass values on to its public network.",
         (None, Some(protocol)) if peer.is_foreign_server => return Some(format!("It serves another DHT, {protocol}.")),
+        (None, Some(LAN_PROTOCOL)) if peer.is_server == Some(false) => {
+            "It is a client of this DHT. It serves the LAN DHT of IPFS, which `--network ipfs-lan` joins."
+        }
         (None, _) if peer.is_server == Some(false) => {
             "It is a client or does not support Kademlia, and only servers are added."
         }

@@ -69,10 +69,8 @@ fn title(scene: &Scene, peer: &Peer) -> Vec<Part> {
         part(0, format!("Peer {}", names::short(scene, &peer.id)), theme.strong_accent),
         Part { expendability: 1, spans: StatusLabel::for_peer(scene, &peer.id).to_line().spans },
     ];
-    if !peer.is_foreign_server
-        && let Some(is_server) = peer.is_server
-    {
-        title.push(part(2, if is_server { "server" } else { "client" }, theme.quiet));
+    if !peer.is_foreign_server && peer.is_server.is_some() {
+        title.push(part(2, peer.other_role(scene.now).unwrap_or("server"), theme.quiet));
     }
     if let Some(agent) = peer.agent.as_deref().filter(|agent| !agent.is_empty() && !scene.hides.technical_data) {
         title.push(part(3, text::escape(agent), theme.quiet));
@@ -100,7 +98,10 @@ fn write_connection(page: &mut PageWriter, scene: &Scene, peer: &Peer) {
         }
         (_, Some(failure), _) => Line::raw(text::escape(&failure.to_string()).into_owned()),
         (_, None, Some(at)) => Line::raw(format!("last connected {}", when(at))),
-        (_, None, None) => Line::raw("no connection so far"),
+        (_, None, None) => match scene.state.peer_reports.latest_ping(&peer.id) {
+            Some((at, ping)) if ping.connect.is_some() => Line::raw(format!("reached only by a ping {}", when(*at))),
+            _ => Line::raw("no connection so far"),
+        },
     };
     page.field_line("status", status);
 

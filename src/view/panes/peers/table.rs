@@ -77,7 +77,7 @@ pub(crate) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene, pane: Pane, r
 
     let name_width = id_width(scene);
     let status_width = if is_detailed { "× unreachable".chars().count() } else { 1 };
-    let (address_width, max_address_width) = address_widths(scene, &peers, is_detailed).into_inner();
+    let (address_width, max_address_width) = address_widths(scene, &peers, is_detailed, area.width).into_inner();
     let claimed_width = claimed_name_width(&peers);
     let max_hash_width = max_hash_width(area);
     // A narrow table in a demo has no address or agent column to fill the spare width, so the bucket column grows.
@@ -139,7 +139,7 @@ pub(crate) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene, pane: Pane, r
                 .up_to(max_address_width)
                 .only_if(has_addresses),
             |row, _| {
-                row.peer.map(|peer| if is_detailed { full_address(scene, peer) } else { short_address(scene, peer) })
+                row.peer.map(|peer| if is_detailed { full_address(scene, peer) } else { role_and_address(scene, peer) })
             },
         )
         .with(
@@ -227,12 +227,16 @@ fn claimed_name_width(peers: &[&Peer]) -> usize {
 }
 
 /// Returns the minimum and maximum width of the address column. The column is hidden if its minimum does not fit.
-fn address_widths(scene: &Scene, peers: &[&Peer], is_detailed: bool) -> RangeInclusive<usize> {
+fn address_widths(scene: &Scene, peers: &[&Peer], is_detailed: bool, pane_width: u16) -> RangeInclusive<usize> {
     const MAX_HOST_WIDTH: usize = 40;
+    /// In a narrower pane, names leave no room for addresses, but may for roles.
+    const MIN_PANE_WIDTH: u16 = 34;
 
+    let has_roles = || peers.iter().any(|peer| peer.other_role(scene.now).is_some());
     match (is_detailed, scene.demo.exists()) {
         (true, true) => "/memory/200".len()..=widest(scene, peers, full_address),
         (true, false) => "/ip4/10.0.0.100/tcp/4001".len()..=widest(scene, peers, full_address),
+        (false, _) if pane_width < MIN_PANE_WIDTH && has_roles() => "other DHT…".len()..=MAX_HOST_WIDTH,
         (false, _) => {
             widest(scene, peers, short_address).clamp("192.168.1.100".len(), "localhost:65535".len())..=MAX_HOST_WIDTH
         }
@@ -283,6 +287,15 @@ fn bucket(scene: &Scene, row: &PeerRow) -> Line<'static> {
     Line::styled(format!("#{}", row.cpl), scene.theme.bucket(row.cpl).unwrap_or(scene.theme.quiet))
 }
 
+/// Returns a short address, after the role of a peer that is not a server. A detailed table has that beside the agent.
+fn role_and_address(scene: &Scene, peer: &Peer) -> String {
+    let address = short_address(scene, peer);
+    match peer.other_role(scene.now) {
+        Some(role) => format!("{role}, {address}"),
+        None => address,
+    }
+}
+
 fn agent(scene: &Scene, peer: &Peer) -> String {
     if is_agent_hidden(scene, peer) {
         let role = match (scene.state.program.obstacle(&peer.id), peer.is_server) {
@@ -301,8 +314,7 @@ fn agent(scene: &Scene, peer: &Peer) -> String {
     let agent = peer.agent.as_deref().unwrap_or_default();
     match peer.kademlia_protocol() {
         Some(protocol) if peer.is_foreign_server => format!("{protocol} ({agent})"),
-        _ if peer.is_server == Some(false) => format!("{agent} (client)"),
-        _ => agent.to_owned(),
+        _ => peer.other_role(scene.now).map_or_else(|| agent.to_owned(), |role| format!("{agent} ({role})")),
     }
 }
 

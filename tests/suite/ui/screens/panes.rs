@@ -199,6 +199,7 @@ fn remote_table_read_twice() -> World {
         let entries = peers(numbers)
             .map(|number| RemoteEntry { peer: id(number), addresses: vec![multiaddr(&format!("/memory/{number}"))] });
         Event::RemoteTable(Arc::new(RemoteTable {
+            used_open_connection: false,
             peer: owner,
             buckets: group_into_buckets(&owner, entries),
             requests: 8,

@@ -294,13 +294,7 @@ fn events_with_rare_fields() -> Vec<Event> {
             Event::RemoteTable(Arc::new(RemoteTable::failed(peer(2), SHORT_DURATION, failure.clone()))),
             Event::KeyReport(Box::new(KeyReport { failure: Some(failure.clone()), ..KeyReport::new(peer(2), key()) })),
             Event::Copies { query: QUERY_ID, key: key(), copies: Box::new(copies) },
-            Event::Pinged(Box::new(PingReport {
-                peer: None,
-                connect: None,
-                identify: None,
-                round_trips: Vec::new(),
-                failure: Some(failure.clone()),
-            })),
+            Event::Pinged(Box::new(PingReport { failure: Some(failure.clone()), ..PingReport::default() })),
             Event::Crawled(Box::new(VisitedPeer {
                 peer: peer(2),
                 address: None,
@@ -545,7 +539,7 @@ fn store_events() -> Vec<Event> {
 
 fn direct_request_events() -> Vec<Event> {
     let refused = || Some(Failure::Refused);
-    let pinged = PingReport { peer: None, connect: None, identify: None, round_trips: Vec::new(), failure: refused() };
+    let pinged = PingReport { failure: refused(), ..PingReport::default() };
     let table = RemoteTable::failed(peer(2), SHORT_DURATION, Failure::TimedOut);
     let entry = |index, addresses| RemoteEntry { peer: peer(index), addresses };
     vec![
@@ -555,7 +549,7 @@ fn direct_request_events() -> Vec<Event> {
             connect: Some(SHORT_DURATION),
             identify: Some(LONG_DURATION),
             round_trips: vec![SHORT_DURATION, Duration::ZERO],
-            failure: None,
+            ..PingReport::default()
         })),
         Event::KeyReport(Box::new(KeyReport {
             unanswered: vec![RpcKind::GetValue, RpcKind::GetProviders],
