@@ -125,7 +125,7 @@ impl Readiness {
         let (_, has_timed_out) = join!(lan, self.meet_named_peer(join_rx.clone(), deadline));
         let contact = join_rx.borrow().named;
         let problem = match contact {
-            None | Some(Contact::Met) => return,
+            None | Some(Contact::Met | Contact::ThisNode) => return,
             Some(Contact::Unusable) => {
                 let protocol = observed.read(|state| escape(&state.session.protocol).into_owned());
                 format!("is a usable server for {protocol}")
@@ -148,7 +148,7 @@ impl Readiness {
 
     fn is_named_peer_decided(&self, progress: JoinProgress) -> bool {
         match progress.named {
-            None | Some(Contact::Met | Contact::Unusable) => true,
+            None | Some(Contact::Met | Contact::Unusable | Contact::ThisNode) => true,
             Some(Contact::Failed) => !self.limit.is_explicit,
             Some(Contact::Pending) => false,
         }

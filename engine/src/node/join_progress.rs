@@ -5,7 +5,8 @@ use std::{fmt, ops::ControlFlow, sync::Arc};
 /// What has become of an address that a node dials at its start, from worst to best.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub enum Contact {
-    /// The address cannot be dialed, or leads to this node or to a peer that does not serve this DHT.
+    ThisNode,
+    /// The address cannot be dialed, or leads to a peer that does not serve this DHT.
     Unusable,
     /// The last dial has failed, but the peer may yet come up.
     Failed,

@@ -164,7 +164,7 @@ impl Peers {
             return;
         }
         if addresses.iter().all(|member| is_this_node(ctx, member)) {
-            self.report_unreached_name(ctx, address, &Failure::Ourselves);
+            self.redials.on_own_address(address);
             return;
         }
 

@@ -16,7 +16,7 @@
 //! | A peer is evicted from a small table             | After one second, because the outage may be local   |
 
 use std::{
-    collections::{BTreeMap, HashMap},
+    collections::{BTreeMap, HashMap, HashSet},
     time::Duration,
 };
 
@@ -107,6 +107,8 @@ impl Redial {
 pub(super) struct Redials {
     entries: BTreeMap<Target, Redial>,
     dialing: HashMap<ConnectionId, Target>,
+    /// The bootstrap addresses that lead to this node, as in a cluster whose nodes share one list.
+    own_addresses: HashSet<Multiaddr>,
 }
 
 impl Redials {
@@ -272,6 +274,9 @@ impl Redials {
 
     /// Returns the prospects of a bootstrap address whose peer is not connected.
     pub(super) fn contact(&self, address: &Multiaddr) -> Contact {
+        if self.own_addresses.contains(address) {
+            return Contact::ThisNode;
+        }
         let Some(redial) = self.entries.get(&Target::Bootstrap(address.clone())) else { return Contact::Unusable };
         match &redial.reported_failure {
             Some(failure) if is_permanent_failure(failure) => Contact::Unusable,
@@ -316,6 +321,11 @@ impl Redials {
         if self.entries.get(&target).is_none_or(|redial| redial.stage == Stage::Connected) {
             self.schedule(target, MIN_REDIAL_DELAY, addresses);
         }
+    }
+
+    /// Notes that a bootstrap address leads to this node, which is no failure.
+    pub(super) fn on_own_address(&mut self, address: &Multiaddr) {
+        self.own_addresses.insert(address.clone());
     }
 
     /// Stops dialing a peer, except at a bootstrap address.
@@ -420,6 +430,7 @@ impl Peers {
 
         let is_new_failure = reported_failure.as_ref() != Some(failure);
         match (last_peer, failure) {
+            (_, Failure::Ourselves) => self.redials.on_own_address(address),
             (Some(old), &Failure::WrongIdentity(new)) if peer_id_from_address(address).is_some() && is_new_failure => {
                 ctx.warn(Warning::PeerIdChanged { address: address.clone(), old, new });
             }
