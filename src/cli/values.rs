@@ -184,6 +184,9 @@ pub(super) fn suggest_listen_address(text: &str) -> Option<Multiaddr> {
 }
 
 pub(super) fn parse_multiaddr_or_host(text: &str) -> Result<Multiaddr, String> {
+    if let Some(explanation) = name::explain_missing_port(text) {
+        return Err(explanation);
+    }
     name::parse_host_and_port(text).map_or_else(|| parse_multiaddr(text), Ok)
 }
 

@@ -414,6 +414,8 @@ impl Runner {
                         // A crawl that is stopped still reports a partial result, so it gets some more time.
                         is_stopping_crawl = true;
                         deadline = Some(Instant::now() + CRAWL_STOP_TIMEOUT);
+                        let limit = format_exact_duration(self.command_timeout.unwrap_or_default());
+                        print_message(&format!("stopping the crawl after {limit}; raise --timeout to let it finish"));
                         let stop = Command::Node(NodeCommand::StopCrawl);
                         let _ = self.commands.submit(stop.to_string(), stop);
                     } else {

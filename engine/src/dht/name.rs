@@ -271,6 +271,12 @@ pub fn parse_typed_address(word: &str) -> Option<Multiaddr> {
     if parsed.is_empty() { None } else { Some(parsed) }
 }
 
+/// Says what is missing if `word` is an IP address alone.
+pub fn explain_missing_port(word: &str) -> Option<String> {
+    let ip: std::net::IpAddr = word.parse().ok()?;
+    Some(format!("the port is missing after {ip}; run `id` on that machine to see its full address"))
+}
+
 /// Parses `HOST:PORT` or `[IPV6]:PORT` as a TCP address.
 pub fn parse_host_and_port(word: &str) -> Option<Multiaddr> {
     /// The prefixes of node selectors and hashed keys, as in `far:1`.

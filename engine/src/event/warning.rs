@@ -113,8 +113,9 @@ pub enum Warning {
     InWsl,
     /// mDNS has heard no other machine, and a dial within the subnet got no reply.
     #[error(
-        "mDNS hears nobody, and a dial within this subnet got no reply. If that machine is up, this network may \
-         isolate its clients, as guest Wi-Fi often does; connect all machines to a phone's hotspot instead"
+        "mDNS hears nobody, and a dial within this subnet got no reply. If that machine is on another network, its \
+         private address does not work from here. Otherwise, this network may isolate its clients, as guest Wi-Fi \
+         often does; connect all machines to a phone's hotspot instead"
     )]
     MaybeIsolated,
     /// A demo network accepted a signed record without validating it. The field describes the record.

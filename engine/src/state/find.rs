@@ -55,7 +55,7 @@ pub fn resolve_peer_name(state: &State, demo: &DemoNetwork, name: &str) -> NameM
     }
 }
 
-fn find_claims(state: &State, name: &str) -> NameMatch {
+pub(super) fn find_claims(state: &State, name: &str) -> NameMatch {
     let name = name.to_lowercase();
     let claims = state.peers.names().filter(|(_, claimed)| claimed.to_lowercase() == name);
     let peers: Vec<PeerId> = claims.map(|(peer, _)| peer).collect();

@@ -24,7 +24,9 @@ pub(super) fn write(page: &mut PageWriter, scene: &Scene) {
             page.paragraph(&format!("To join this node's network, run that on another machine.{hint}"));
         } else {
             page.answer(&Answer::new(format!("dial {short_address}"), ""));
-            page.paragraph(&format!("To connect to this node, type that into {place}.{hint}"));
+            let is_private = AddressScope::from_address(address) == Some(AddressScope::Private);
+            let limit = if is_private { " It is a private address, which works on this network only." } else { "" };
+            page.paragraph(&format!("To connect to this node, type that into {place}.{limit}{hint}"));
         }
     } else {
         page.answer(&Answer::new("This node is not listening.", "It can dial other nodes, but they cannot dial it."));

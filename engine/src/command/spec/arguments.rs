@@ -564,7 +564,7 @@ fn invalid_address_message(text: &str, negation: &str) -> String {
     if let Some(address) = name::parse_host_and_port(text) {
         return format!("{} {negation} a valid multiaddr; use {address}", sanitize_input(text));
     }
-    if let Some(explanation) = name::explain_invalid_peer_id(text) {
+    if let Some(explanation) = name::explain_invalid_peer_id(text).or_else(|| name::explain_missing_port(text)) {
         return escape_unsafe_chars(&explanation);
     }
     match name::suggest_dns_address(text) {

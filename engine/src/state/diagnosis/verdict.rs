@@ -207,6 +207,7 @@ fn observed_verdict(query: &Query, state: &State) -> Verdict {
     }
     append_sentence(text, near_miss::cid_hint(query));
     append_sentence(text, near_miss::ipns_hint(query));
+    append_sentence(text, near_miss::name_hint(query, state));
     verdict
 }
 

@@ -4,7 +4,7 @@ use std::collections::VecDeque;
 
 use super::query::MAX_TARGET_CHARS;
 use crate::{
-    command::{TypedKey, format_key, parse_key, typed_key},
+    command::{Command, Context, NodeCommand, TypedKey, format_key, parse, parse_key, typed_key},
     dht::{Key, id_space::IdSpace, is_plain, name::display_key_among, truncate_chars},
     event::RecordKind,
     format::Message,
@@ -20,10 +20,18 @@ const MAX_SUGGESTED_KEY_LEN: usize = 100;
 pub struct TypedKeys {
     /// The keys with their typed forms, oldest first.
     entries: VecDeque<(Key, TypedKey)>,
+    /// The keys that `closest` was last given without quotes, and that may have been meant as names.
+    bare_words: VecDeque<Key>,
 }
 
 impl TypedKeys {
     pub(in crate::state) fn on_command(&mut self, line: &str) {
+        if let Ok(Command::Node(NodeCommand::Closest { key })) = parse(line, Context::syntax_only()) {
+            self.bare_words.retain(|known| *known != key);
+            if line.split_whitespace().any(|word| word.as_bytes() == key.bytes()) {
+                push_bounded(&mut self.bare_words, key, MAX_KEYS);
+            }
+        }
         let Some((key, typed)) = typed_key(line) else { return };
         self.entries.retain(|(known, _)| *known != key);
         push_bounded(&mut self.entries, (key, typed), MAX_KEYS);
@@ -31,6 +39,10 @@ impl TypedKeys {
 
     fn get(&self, key: &Key) -> Option<&TypedKey> {
         self.entries.iter().rfind(|(known, _)| known == key).map(|(_, typed)| typed)
+    }
+
+    pub(in crate::state) fn is_bare_word(&self, key: &Key) -> bool {
+        self.bare_words.contains(key)
     }
 
     /// Returns how a key was typed, if that was as a CID or as `hash:TEXT`.

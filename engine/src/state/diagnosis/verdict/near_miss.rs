@@ -1,10 +1,11 @@
-//! Names what the user may have meant when a `get`, `providers` or `copies` finds nothing.
+//! Names what the user may have meant when a query finds nothing, or looks for an unlikely key.
 
 use crate::{
-    command::{NO_LISTING, format_key},
+    command::{NO_LISTING, NameMatch, format_key},
     dht::{Kind, is_plain, name},
     event::RecordKind,
-    state::{Query, State, queries::lookup::PeerStage},
+    format::sanitize_input,
+    state::{Query, State, find::find_claims, queries::lookup::PeerStage},
 };
 
 /// Returns the command that does for another kind of record what `query` does, without its key.
@@ -47,7 +48,9 @@ pub(super) fn suggest(query: &Query, state: &State) -> Option<String> {
     let command = counterpart(query, kind);
     let key = state.key_argument(RecordKind::Value, &record.key);
     Some(if record.key == query.key {
-        format!("This node knows a {noun} for this key; try `{command} {key}`")
+        let limit =
+            if wants_providers { "" } else { ". kadscope finds providers, but does not transfer their content" };
+        format!("This node knows a {noun} for this key; try `{command} {key}`{limit}")
     } else {
         format!("Keys are case-sensitive; try `{command} {key}`")
     })
@@ -94,6 +97,20 @@ pub(super) fn ipns_hint(query: &Query) -> Option<String> {
     is_name.then(|| {
         format!("To fetch the IPNS record of this name, use `{command} /ipns/{}`", text.trim_start_matches("/p2p/"))
     })
+}
+
+/// Gives the ID of a peer if `closest` has taken the name that it claims for a key.
+pub(super) fn name_hint(query: &Query, state: &State) -> Option<String> {
+    if query.kind != Kind::Closest || !state.typed_keys.is_bare_word(&query.key) {
+        return None;
+    }
+    let name = std::str::from_utf8(query.key.bytes()).ok()?;
+    let NameMatch::Claimed(peers) = find_claims(state, name) else { return None };
+    let name = sanitize_input(name);
+    Some(format!(
+        "`{name}` was treated as a key; to find a peer that claims this name, use `closest {}`",
+        peers.first()?
+    ))
 }
 
 fn is_ipns_path(query: &Query) -> bool {
