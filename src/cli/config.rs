@@ -25,7 +25,7 @@ use super::{Arguments, networks::NamedNetwork, parse_args, swarm_key, values};
 use crate::view::{Colors, Themes};
 use kadscope_engine::{
     command::ModeChoice,
-    dht::plain_error_message,
+    dht::{plain_error_message, truncate_chars},
     encoding,
     files::expand_tilde,
     format::{escape_unsafe_chars, find_similar},
@@ -124,6 +124,10 @@ impl SectionName {
     }
 }
 
+const MAX_EXCERPT_CHARS: usize = 200;
+/// A message may quote the value again.
+const MAX_MESSAGE_CHARS: usize = 1_000;
+
 /// An error at a byte range of the file.
 struct SpanError {
     span: Range<usize>,
@@ -151,7 +155,8 @@ impl SpanError {
         let message = if holds_swarm_key(line) {
             format!("swarm-key: {}", swarm_key::PASTED_KEY_ERROR)
         } else {
-            format!("`{}`: {}", escape_unsafe_chars(line), self.message)
+            let excerpt = truncate_chars(line, MAX_EXCERPT_CHARS);
+            format!("`{}`: {}", escape_unsafe_chars(&excerpt), truncate_chars(&self.message, MAX_MESSAGE_CHARS))
         };
         ConfigError { line_number: index + 1, message }
     }

@@ -134,8 +134,6 @@ pub(super) struct Reader<R = OffsetReader> {
     is_growing: bool,
     /// Whether the end of the input or a read error has been reached.
     is_exhausted: bool,
-    /// How much of an overlong line is skipped before the input counts as endless.
-    max_skipped_bytes: u64,
 }
 
 impl Reader {
@@ -169,13 +167,7 @@ impl<R: Read> Reader<R> {
             pending_problems: VecDeque::new(),
             is_growing: false,
             is_exhausted: false,
-            max_skipped_bytes: u64::MAX,
         }
-    }
-
-    /// Creates a reader for input that may never end, such as a pipe or a device.
-    pub(super) fn from_stream(input: R) -> Self {
-        Self { max_skipped_bytes: MAX_EVENT_LINE_BYTES * 3, ..Self::new(input) }
     }
 
     /// Advances by at most one line, and returns `None` if that line yields no item.
@@ -218,8 +210,10 @@ impl<R: Read> Reader<R> {
         if is_too_long {
             // Unlike `clear`, this frees the oversized buffer.
             self.line = Vec::new();
-            let skipped = self.input.by_ref().take(self.max_skipped_bytes).skip_until(b'\n')? as u64;
-            if skipped == self.max_skipped_bytes {
+            // Input without any line ending, such as a device, may never end.
+            let max_skipped = if line_number == 1 { MAX_EVENT_LINE_BYTES * 3 } else { u64::MAX };
+            let skipped = self.input.by_ref().take(max_skipped).skip_until(b'\n')? as u64;
+            if skipped == max_skipped {
                 let limit = (MAX_EVENT_LINE_BYTES + skipped) / 1024 / 1024;
                 return Err(io::Error::other(format!("it is longer than {limit} MiB")));
             }

@@ -28,7 +28,7 @@ pub fn stream(input: impl Read + Send + 'static) -> Result<impl Iterator<Item = 
     clear_positions();
 
     let text = source::decode_stream(BufReader::new(input))?;
-    Ok(reader::read_ahead(Reader::from_stream(text))?.map(to_entry))
+    Ok(reader::read_ahead(Reader::new(text))?.map(to_entry))
 }
 
 fn to_entry(PositionedItem { item, position }: PositionedItem) -> StreamEntry {
