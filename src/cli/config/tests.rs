@@ -303,7 +303,7 @@ fn errors_name_line_setting_and_fix() {
         ("[themes.x]\nfocus = 'red'", "2: `focus = 'red'`: expected one of: background"),
         ("theme = dark", "1: `theme = dark`:"),
         ("[node]\nrecord = 'a'\nrecord-ttl = 'soon'", "3: `record-ttl = 'soon'`: "),
-        ("[demo]\nk = 4\nmdns = true", "3: `mdns = true`: this setting requires --tcp"),
+        ("[demo]\nk = 4\nmdns = true", "3: `mdns = true`: --mdns requires --tcp"),
         ("[demo]\nk = 4\nnodes = 0", "3: `nodes = 0`: node count must be at least 1"),
         ("[inspect]\nk = 10\nmode = 'server'", "3: `mode = 'server'`: inspect always runs in client mode"),
         ("[node]\nk = 2\nalpha = 3", "2: `k = 2`: --alpha must be between 1 and 2"),

@@ -10,7 +10,7 @@ use crate::common::{
 #[test]
 fn both_sides_learn_that_a_node_listens_only_on_loopback() {
     let Some(lan) = create_lan(2) else { return };
-    let hidden = start_tui(&lan, 1, &["--listen", "/ip4/127.0.0.1/tcp/4001"]);
+    let hidden = start_tui(&lan, 1, &["--mdns", "--listen", "/ip4/127.0.0.1/tcp/4001"]);
     hidden.wait_for("This node listens only on loopback");
     hidden.wait_for("/ip4/0.0.0.0/tcp/4001");
 

@@ -23,7 +23,7 @@ fn lost_first_query_is_repeated_although_another_peer_responds() {
     server.run("wait 2s");
 
     // The script has no address that the server could dial first.
-    let arguments = ["run", "--listen", "/ip6/::1/tcp/0", "-c", "put a 1"];
+    let arguments = ["run", "--mdns", "--listen", "/ip6/::1/tcp/0", "-c", "put a 1"];
     let output = lan.kadscope_command(1).args(arguments).run_to_end().expect("failed to run kadscope");
     assert_contains(&stdout_text(&output), "acknowledged by 1 of 1 peer");
 }

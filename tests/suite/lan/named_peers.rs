@@ -1,4 +1,4 @@
-//! Scripts with a `--peer`, beside an unrelated node that mDNS finds first.
+//! Scripts with a `--peer` and `--mdns`, beside an unrelated node that mDNS finds first.
 
 use std::{
     fs::{self, File},
@@ -31,7 +31,7 @@ fn start_server(lan: &Lan, options: &[&str]) -> Process {
 }
 
 fn run_put(lan: &Lan, options: &[&str]) -> Output {
-    let output = lan.kadscope_command(1).args(["run", "-c", "put a 1"]).args(options).run_to_end();
+    let output = lan.kadscope_command(1).args(["run", "--mdns", "-c", "put a 1"]).args(options).run_to_end();
     let output = output.expect("failed to run kadscope");
     assert!(output.status.success(), "{output:?}");
     output
@@ -40,7 +40,7 @@ fn run_put(lan: &Lan, options: &[&str]) -> Output {
 #[test]
 fn ready_waits_for_a_named_peer_that_starts_after_the_neighbor_is_met() {
     let Some((lan, _neighbor)) = lan_with_neighbor() else { return };
-    let script = lan.start(1, &["run", "--json", "--peer", SERVER, "--ready", "1h", "-c", "put a 1"]);
+    let script = lan.start(1, &["run", "--json", "--mdns", "--peer", SERVER, "--ready", "1h", "-c", "put a 1"]);
     assert_contains(&script.wait_for(r#""event":"query_finished""#), r#""kind":"bootstrap""#);
 
     let _server = start_server(&lan, &[]);
@@ -59,7 +59,8 @@ fn every_kind_of_script_waits_for_a_silent_peer_and_says_so_once() {
     for arguments in [&[][..], &["run", "put.kad"], &["run", "put.kad", "--html", "put.html"]] {
         let mut command = lan.kadscope_command(1);
         command.current_dir(dir.path()).stdin(File::open(&script).expect("the script exists"));
-        let output = command.args(arguments).args(["--peer", SERVER]).run_to_end().expect("failed to run kadscope");
+        let output =
+            command.args(arguments).args(["--mdns", "--peer", SERVER]).run_to_end().expect("failed to run kadscope");
         assert!(output.status.success(), "{output:?}");
         assert_eq!(stderr_text(&output).matches("no --peer was reached within 3s").count(), 1, "{output:?}");
     }
@@ -72,10 +73,15 @@ fn peer_that_cannot_be_used_is_reported_without_a_wait() {
     assert_contains(&stderr_text(&refused), "no --peer was reached; continuing with other peers");
 
     let _server = start_server(&lan, &["--protocol", "/other/kad/1.0.0"]);
-    for options in [&["--peer", SERVER][..], &["--peer", SCRIPT, "--listen", SCRIPT]] {
-        let output = run_put(&lan, &[options, &["--ready", "1h"]].concat());
-        assert_contains(&stderr_text(&output), "no --peer is a usable server for /ipfs/kad/1.0.0");
-    }
+    let output = run_put(&lan, &["--peer", SERVER, "--ready", "1h"]);
+    assert_contains(&stderr_text(&output), "no --peer is a usable server for /ipfs/kad/1.0.0");
+}
+
+#[test]
+fn peer_that_is_this_node_is_no_failure() {
+    let Some((lan, _neighbor)) = lan_with_neighbor() else { return };
+    let output = run_put(&lan, &["--peer", SCRIPT, "--listen", SCRIPT, "--ready", "1h"]);
+    assert_not_contains(&stderr_text(&output), "peer");
 }
 
 #[test]

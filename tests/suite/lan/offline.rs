@@ -94,7 +94,7 @@ fn nodes_that_listen_on_an_address_without_carrier_meet() {
 #[test]
 fn nodes_on_127_0_0_1_or_without_mdns_stay_apart() {
     let Some(lan) = machine_with_only_loopback() else { return };
-    let mut by_hand = Laptop::start(&lan, 1, &["--listen", "/ip4/127.0.0.1/tcp/0"]);
+    let mut by_hand = Laptop::start(&lan, 1, &["--mdns", "--listen", "/ip4/127.0.0.1/tcp/0"]);
     let mut isolated = Laptop::start(&lan, 1, &["--no-mdns"]);
     by_hand.wait_for("listening");
     isolated.wait_for("listening");
@@ -110,7 +110,7 @@ fn nodes_on_127_0_0_1_or_without_mdns_stay_apart() {
 fn node_on_127_0_0_1_stays_apart_beside_an_address_without_carrier() {
     let Some(lan) = create_lan(1) else { return };
     lan.set_carrier(1, false);
-    let by_hand = start_tui(&lan, 1, &["--listen", "/ip4/127.0.0.1/tcp/0"]);
+    let by_hand = start_tui(&lan, 1, &["--mdns", "--listen", "/ip4/127.0.0.1/tcp/0"]);
     by_hand.wait_for("listening on");
 
     let mut terminals = [(); 2].map(|()| start_tui(&lan, 1, &[]));

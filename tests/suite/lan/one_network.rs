@@ -7,7 +7,8 @@ use libp2p::PeerId;
 use super::{Laptop, create_lan, net::Lan, start_tui};
 use crate::common::{
     assertions::{assert_contains, assert_not_contains},
-    process::{RunToEnd as _, combined_output, command_args},
+    child::Process,
+    process::{KADSCOPE_BIN, RunToEnd as _, combined_output, command_args},
     temp_dir,
 };
 
@@ -38,7 +39,8 @@ fn script_whose_peer_is_down_does_not_store_on_a_stranger() {
         assert_contains(&output, reason);
         assert_contains(&output, "add --mdns");
         assert_contains(&run_script(&lan, 1, &[&options[..], &["--ready", "0"]].concat(), &["mdns"]).1, reason);
-        lan.start(1, &[&["serve"], &options[..]].concat()).wait_for(reason);
+        Process::start(lan.command(1, "sh").args(["-c", r#"exec "$0" serve "$@" 2>&1"#, KADSCOPE_BIN]).args(options))
+            .wait_for(reason);
     }
     assert_not_contains(&stranger.run("records"), "secret");
 
@@ -49,10 +51,10 @@ fn script_whose_peer_is_down_does_not_store_on_a_stranger() {
 #[test]
 fn script_waits_for_a_named_peer_that_starts_later() {
     let Some(lan) = create_lan(1) else { return };
-    let script = lan.start(1, &["run", "--peer", "127.0.0.1:4001", "-c", "put color red"]);
+    let script = lan.start(1, &["run", "--json", "--peer", "127.0.0.1:4001", "-c", "put color red"]);
     script.wait_for("cannot connect to bootstrap peer");
     let _server = lan.start(1, &["serve", "--listen", "/ip4/127.0.0.1/tcp/4001"]);
-    assert_contains(&script.wait_for("put color"), "acknowledged by 1 of 1 peer");
+    assert_contains(&script.wait_for(r#""event":"command_finished""#), "acknowledged by 1 of 1 peer");
 }
 
 #[test]
@@ -66,7 +68,8 @@ fn dial_leaves_the_local_network_only_on_request() {
     server.wait_for("listening");
 
     let mut laptop = Laptop::start(&lan, 1, &[]);
-    for line in ["dial 5.1.0.2:4001", "dial far.test:4001", &format!("add {} 5.1.0.2:4001", PeerId::random())] {
+    for line in ["dial 5.1.0.2:4001", "dial far.test:4001", &format!("add {} /ip4/5.1.0.2/tcp/4001", PeerId::random())]
+    {
         laptop.expect(line, REFUSAL);
         let (is_ok, output) = run_script(&lan, 1, &[], &["put secret 1", line]);
         assert!(!is_ok, "{output}");

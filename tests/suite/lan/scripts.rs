@@ -65,7 +65,7 @@ fn announced_address_is_dialed_once() {
     let node = lan.start(2, &["run", "--ready", "0", "--listen", "/ip4/10.99.0.2/tcp/4001", "-"]);
     node.wait_for("listening ");
     // The script has no address that the node could dial first.
-    let options = ["run", "--ready", "2m", "--listen", "/ip6/::1/tcp/0", "-c", "closest a"];
+    let options = ["run", "--mdns", "--ready", "2m", "--listen", "/ip6/::1/tcp/0", "-c", "closest a"];
     lan.start(1, &options).wait_for("ok: closest a");
 
     let rules = lan.command(1, "nft").arg("list ruleset").run_to_end().expect("failed to run nft");

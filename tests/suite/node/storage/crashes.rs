@@ -87,7 +87,7 @@ fn saved_numbers(dir: &Path) -> BTreeMap<String, u32> {
     let rows = listing.lines().filter_map(|line| {
         let key = line.split_whitespace().find(|word| word.starts_with("key-"))?;
         let number = line.split_whitespace().find_map(|word| word.trim_matches('"').strip_prefix("number-"))?;
-        Some((key.to_owned(), number.parse().ok()?))
+        Some((key.trim_end_matches(':').to_owned(), number.parse().ok()?))
     });
     rows.collect()
 }
