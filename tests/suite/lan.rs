@@ -29,6 +29,7 @@ mod offline;
 mod one_network;
 mod peer_life;
 mod private_network;
+mod roles;
 mod router;
 mod scripts;
 mod shared_address;

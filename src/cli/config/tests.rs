@@ -286,7 +286,8 @@ fn errors_name_line_setting_and_fix() {
         ("[node]\nrecord-tll = '1h'", "2: `record-tll = '1h'`: unknown setting; did you mean record-ttl?"),
         ("[node]\nfrob = 1", "unknown setting; expected one of: listen, peer, external,"),
         ("[node]\npeer = [1]", "2: `peer = [1]`: expected a quoted string"),
-        ("[node]\npeer = ['10.0.0.1']", "expected a multiaddr"),
+        ("[node]\npeer = ['10.0.0.1']", "the port is missing after 10.0.0.1; run `id`"),
+        (&format!("theme = '{}'", "x".repeat(200_000)), "xxx…`: unknown theme"),
         ("[node]\nno-mdns = 'yes'", "2: `no-mdns = 'yes'`: expected true or false"),
         (
             "[node]\nnetwork = 'mine'",

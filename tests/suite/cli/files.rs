@@ -354,6 +354,20 @@ fn commands_do_not_overwrite_the_files_of_the_node() {
 }
 
 #[test]
+fn check_skips_a_later_line_of_any_length() {
+    let dir = crate::common::temp_dir();
+    let path = dir.path().join("long.jsonl").display().to_string();
+    run_kadscope(&["--demo", "5", "--record", &path], &["closest a"]);
+    let recorded = fs::read_to_string(&path).expect("the recording exists");
+    let long_line = format!("\n{}\n", "x".repeat(65 << 20));
+    fs::write(&path, recorded.replacen('\n', &long_line, 1)).expect("the file is writable");
+
+    let output = combined_output(&kadscope().args(["check", &path]).run_to_end().expect("failed to run kadscope"));
+    assert_contains(&output, "line 2 skipped: longer than 16 MiB");
+    assert_contains(&output, "1 lookup");
+}
+
+#[test]
 fn check_refuses_an_endless_line() {
     let output = kadscope().args(["check", "/dev/zero"]).run_to_end().expect("failed to run kadscope");
     assert_contains(&combined_output(&output), "line 1 cannot be read: it is longer than 64 MiB");

@@ -436,6 +436,7 @@ fn crawl_in_script_stops_at_timeout() {
     let output = run_kadscope(&args, &["crawl --parallel 2"]);
 
     assert_eq!(output.status.code(), Some(1));
+    assert_contains(&String::from_utf8_lossy(&output.stderr), "stopping the crawl after 4s; raise --timeout");
     let stdout = stdout_text(&output);
     let last_line_containing = |text: &str| {
         stdout.lines().rfind(|line| line.contains(text)).unwrap_or_else(|| panic!("{text} is not in:\n{stdout}"))

@@ -199,13 +199,13 @@ fn remote_table_read_twice() -> World {
         let entries = peers(numbers)
             .map(|number| RemoteEntry { peer: id(number), addresses: vec![multiaddr(&format!("/memory/{number}"))] });
         Event::RemoteTable(Arc::new(RemoteTable {
-            used_open_connection: false,
             peer: owner,
             buckets: group_into_buckets(&owner, entries),
             requests: 8,
             elapsed: Duration::from_micros(7_200),
             is_exact: true,
             contradictions: 0,
+            used_open_connection: false,
             failure: None,
         }))
     };

@@ -4,7 +4,7 @@
 //!
 //! | Step | Meaning |
 //! |---|---|
-//! | `join NAME`, `quit NAME`, `crash NAME` | starts or ends a regular node |
+//! | `join NAME`, `quit NAME`, `crash NAME` | starts or ends a regular node, which keeps its ID if it joins again |
 //! | `visit NAME: COMMAND` | starts a node, runs the command and quits, while no time passes on the screens |
 //! | `await KEY` | waits until every node holds a value, and its publisher knows that |
 //! | `expire` | waits until all copies have expired |
@@ -24,6 +24,7 @@ mod providers;
 mod random;
 mod rows;
 mod small_screen;
+mod talk;
 
 use network::{Network, Setup};
 

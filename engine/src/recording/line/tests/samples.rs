@@ -152,6 +152,11 @@ fn miscellaneous_events() -> Vec<Event> {
     }
     events.extend(lecture_captions().map(|caption| Event::Caption(caption.into())));
     events.push(Event::SignedValuesOnly);
+    let other_protocol = Some("/chat/kad/1.0.0".to_owned());
+    let ping = PingReport { role: Some(crate::dht::OtherRole::OtherDht), other_protocol, ..PingReport::default() };
+    events.push(Event::Pinged(Box::new(ping)));
+    let table = RemoteTable::failed(peer(2), SHORT_DURATION, Failure::TimedOut);
+    events.push(Event::RemoteTable(Arc::new(RemoteTable { used_open_connection: true, ..table })));
     events.push(Event::IpfsNode { peer: peer(1), is_excluded: true });
     events.push(Event::MdnsOff { reason: crate::event::MdnsOffReason::NamedPeers });
     events.push(Event::Traffic(Traffic { bytes_in: 1_200_000, bytes_out: 800 }));

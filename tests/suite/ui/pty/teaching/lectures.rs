@@ -117,9 +117,11 @@ fn lecture_and_its_recording_advance_with_presenter_keys_and_show_results() {
     finish_lecture(start_lecture(&folder, LECTURE, &["--record", &recording]), FORWARD);
 
     for key in [FORWARD, key::ENTER] {
-        let replay = replay_lecture(&recording);
+        let mut replay = replay_lecture(&recording);
         // The node's buckets appear without a key press.
         replay.wait_for("○ in your table");
+        // The remote's blank-screen button must not skip what follows.
+        replay.type_keys("......");
         finish_lecture(replay, key);
     }
 }

@@ -21,6 +21,7 @@ use kadscope_engine::{
     session::{self, CommandTarget, Progress, Session},
     state::{Peer, State, demo::LifecycleState, parse_command},
 };
+use libp2p::identity::Keypair;
 use tempfile::TempDir;
 use tokio::{sync::oneshot, time::sleep};
 
@@ -37,6 +38,8 @@ pub(super) const SHORT_TTL: Duration = Duration::from_secs(20);
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Setup {
     Regular,
+    /// Regular nodes with k = 2.
+    Sparse,
     Expiring,
     Demo,
     DemoWithIds,
@@ -83,6 +86,7 @@ pub(super) struct Network {
     pub(super) silent_losers: BTreeSet<PeerId>,
     /// The regular nodes that were ever started.
     pub(super) names: BTreeMap<PeerId, String>,
+    identities: BTreeMap<String, Keypair>,
     clock: Arc<Mutex<Clock>>,
     steps: Vec<String>,
     dir: TempDir,
@@ -95,6 +99,7 @@ impl Network {
             members: BTreeMap::new(),
             silent_losers: BTreeSet::new(),
             names: BTreeMap::new(),
+            identities: BTreeMap::new(),
             clock: Arc::new(Mutex::new(Clock { elapsed: Duration::ZERO, read_at: Instant::now(), is_stopped: false })),
             steps: Vec::new(),
             dir: temp_dir(),
@@ -117,7 +122,7 @@ impl Network {
         let shared = Arc::clone(&self.clock);
         let start = self.clock().now();
         let clock = move || Timestamp::from(shared.lock().expect("the clock never panics").now().since(start));
-        let recording = self.dir.path().join(format!("{name}.jsonl"));
+        let recording = self.dir.path().join(format!("{name}-{}.jsonl", self.steps.len()));
         let (session, ()) = session::start(config, Arc::new(clock), |hub| hub.start_recording(&recording, None, None))
             .expect("failed to start the recording");
         wait_until_async(|| session.observed.read(&is_ready), || format!("{name} is not ready")).await;
@@ -133,8 +138,11 @@ impl Network {
         config.name = Some(name.to_owned());
         config.listen = vec!["/ip4/127.0.0.1/tcp/0".parse().expect("a valid multiaddr")];
         config.peers = self.members.values().map(Member::address).collect();
-        if self.setup == Setup::Expiring {
-            config.record_ttl = SHORT_TTL;
+        config.identity = self.identities.entry(name.to_owned()).or_insert(config.identity).clone();
+        match self.setup {
+            Setup::Expiring => config.record_ttl = SHORT_TTL,
+            Setup::Sparse => config.k = 2,
+            _ => {}
         }
         self.names.insert(config.identity.public().to_peer_id(), name.to_owned());
         let peer_count = config.peers.len();
@@ -254,6 +262,7 @@ impl Drop for Network {
         let regular = "--name NAME --no-mdns --listen /ip4/127.0.0.1/tcp/0, and --peer for each running node";
         let options = match self.setup {
             Setup::Regular => regular.to_owned(),
+            Setup::Sparse => format!("--k 2 {regular}"),
             Setup::Expiring => format!("--record-ttl {}s --republish 22h {regular}", SHORT_TTL.as_secs()),
             Setup::Demo => "demo 7 --seed 7 --k 2".to_owned(),
             Setup::DemoWithGuests => format!("demo 7 --seed 7 --tcp=127.0.0.1, and guests with {regular}"),

@@ -58,6 +58,9 @@ async fn outgrow(command: &str, kind: RecordKind, exit: &str) -> Network {
 async fn tree_says_who_knows_of_a_provider_now() {
     let network = outgrow("alice: provide film", RecordKind::Provider, "quit bob").await;
     let world = alice_in(&network, 20);
+    let picture = view::capture(&world.scene(&Theme::color()), ScreenFormat::Text { diagram_only: true }, 120, 30);
+    assert_shows(&picture, "▣");
+    assert_hides(&picture, LOOKUP);
 
     for (width, height, list_rows) in [(80, 24, 2), (120, 30, 5)] {
         let frame = world.draw(width, height, &Theme::color());

@@ -1,0 +1,86 @@
+//! A talk with five named nodes and k = 2: a handover, an update, a crash and a newcomer.
+
+use kadscope_engine::state::State;
+
+use super::{
+    super::*,
+    begin,
+    first_steps::unwrapped,
+    network::{Network, Setup},
+    play_checked,
+};
+use crate::common::wait::wait_until_async;
+
+const NAMES: [&str; 5] = ["alice", "bob", "carol", "dave", "erin"];
+
+/// Starts the nodes, and returns their names by distance to the key `color`.
+async fn start() -> (Network, [&'static str; 5]) {
+    let network = begin(Setup::Sparse, &NAMES.map(|name| format!("join {name}"))).await;
+    let key = Key::new("color").position();
+    let mut names = NAMES;
+    names.sort_by_key(|name| Position::from_peer(&network.members[*name].peer()).distance(&key));
+    (network, names)
+}
+
+fn holds(state: &State, value: &str) -> bool {
+    state.records.find_value(&Key::new("color")).is_some_and(|record| record.value.as_deref() == Some(value.as_bytes()))
+}
+
+/// Returns the Queries pane of a node as it will look once the tree has replaced the lookup.
+fn queries(network: &Network, name: &str) -> String {
+    let world = network.members[name].live();
+    let world = World { now: world.now.after(Duration::from_secs(20)), ..world };
+    unwrapped(&world.draw(200, 55, &Theme::color()).pane_text(Pane::Queries))
+}
+
+async fn await_value(network: &Network, name: &str, value: &str) {
+    wait_until_async(|| holds(&network.members[name].live().state, value), || format!("{name} lacks {value}")).await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 1)]
+async fn closest_publisher_counts_among_the_holders() {
+    let (mut network, [publisher, second, third, ..]) = start().await;
+    for step in ["later".to_owned(), format!("{publisher}: put color red"), format!("quit {second}")] {
+        play_checked(&mut network, &step).await;
+    }
+    await_value(&network, third, "red").await;
+    assert_hides(&queries(&network, publisher), "only 1 of");
+
+    play_checked(&mut network, &format!("{publisher}: copies color")).await;
+    assert_shows(&queries(&network, publisher), "but this node is closer and has the value");
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 1)]
+async fn update_reaches_holders_and_a_former_publisher_that_reads_it() {
+    let (mut network, [holder, _, _, other, publisher]) = start().await;
+    play_checked(&mut network, &format!("{publisher}: put color blue")).await;
+    play_checked(&mut network, &format!("{other}: put color green")).await;
+    assert_shows(&queries(&network, holder), &format!("{other} changed color to green"));
+
+    network.play(&format!("{publisher}: get color")).await;
+    let has_caught_up = || !holds(&network.members[publisher].live().state, "blue");
+    wait_until_async(has_caught_up, || queries(&network, publisher)).await;
+}
+
+/// `KADSCOPE_TALKS=10` repeats the talk with new identities.
+#[tokio::test(flavor = "multi_thread", worker_threads = 1)]
+async fn every_screen_is_true_throughout_a_talk() {
+    for _ in 0..std::env::var("KADSCOPE_TALKS").map_or(1, |count| count.parse().expect("a number")) {
+        let (mut network, [first, second, _, reader, publisher]) = start().await;
+        let steps = [
+            format!("{publisher}: put color red"),
+            format!("{reader}: get color"),
+            format!("{publisher}: put color blue"),
+            format!("quit {first}"),
+            format!("crash {second}"),
+            format!("{reader}: get color"),
+            format!("join {second}"),
+        ];
+        for step in steps {
+            play_checked(&mut network, &step).await;
+        }
+        await_value(&network, second, "blue").await;
+        assert_hides(&queries(&network, reader), "× failed");
+        play_checked(&mut network, "join frank").await;
+    }
+}
