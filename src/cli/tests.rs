@@ -435,7 +435,7 @@ fn invalid_arguments_are_explained() {
         ("kadscope --bootstrap /ip4/10.0.0.1/tcp/4001", "add --network"),
         ("kadscope demos", "demo"),
         ("kadscope inspect", "ADDR"),
-        ("kadscope inspect 10.0.0.1", "expected a multiaddr"),
+        ("kadscope inspect 10.0.0.1", "the port is missing"),
         ("kadscope --identity key inspect /ip4/10.0.0.1/tcp/1", "a new peer ID each time"),
         ("kadscope --data folder inspect /ip4/10.0.0.1/tcp/1", "--data cannot be used with inspect"),
         ("kadscope inspect /ip4/10.0.0.1/tcp/1 --mode server", "always runs in client mode"),

@@ -379,16 +379,15 @@ fn ready_waits_for_peer_that_starts_later() {
 }
 
 #[test]
-fn bootstrapping_from_own_address_is_reported() {
+fn own_address_as_peer_is_not_blamed() {
     let (_reservation, port) = reserve_port();
     let own_address = format!("/ip4/127.0.0.1/tcp/{port}");
-    let expected =
-        format!("kadscope: cannot connect to bootstrap peer {own_address}: the target is this node itself\n");
 
     for listen_address in [&own_address, &format!("/ip4/0.0.0.0/tcp/{port}")] {
-        let output = run_kadscope(&["--no-mdns", "--listen", listen_address, "--peer", &own_address], &["bootstrap"]);
+        let output = run_kadscope(&["--no-mdns", "--listen", listen_address, "--peer", &own_address], &["get a"]);
 
-        assert_starts_with(&stderr_text(&output), &expected);
+        assert_starts_with(&stderr_text(&output), "kadscope: continuing without peers. No peers to query. Connect");
+        assert!(!stdout_text(&output).contains("bootstrap peer"), "{output:?}");
     }
 }
 

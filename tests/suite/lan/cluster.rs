@@ -88,10 +88,11 @@ fn shared_identity_at_another_address_of_the_name_is_reported() {
 #[test]
 fn name_without_another_running_node_is_reported() {
     let Some(lan) = create_lan(2) else { return };
-    for (members, expected) in [(&[1][..], "the target is this node itself"), (&[1, 2], "connection refused")] {
+    for (members, expected) in [(&[1][..], "No peers to query. Connect"), (&[1, 2], "/4001: connection refused")] {
         set_members(&lan, 1, members);
         let output = lan.kadscope_command(1).args(NODE_ARGS).args(["--peer", NAME, "-c", "peers"]).run_to_end();
         let output = combined_output(&output.expect("failed to run kadscope"));
-        assert_contains(&output, &format!("bootstrap peer {NAME}: {expected}"));
+        assert_contains(&output, expected);
+        assert_eq!(output.contains("bootstrap peer"), members.len() > 1, "{output}");
     }
 }

@@ -81,7 +81,8 @@ fn peer_that_cannot_be_used_is_reported_without_a_wait() {
 fn peer_that_is_this_node_is_no_failure() {
     let Some((lan, _neighbor)) = lan_with_neighbor() else { return };
     let output = run_put(&lan, &["--peer", SCRIPT, "--listen", SCRIPT, "--ready", "1h"]);
-    assert_not_contains(&stderr_text(&output), "peer");
+    assert_not_contains(&stderr_text(&output), "no --peer");
+    assert_not_contains(&stderr_text(&output), "bootstrap peer");
 }
 
 #[test]

@@ -58,19 +58,22 @@ fn killed_peer_on_this_machine_is_not_left_to_time_out() {
     node.run("wait 3s");
     assert_contains(&node.run("peers"), ": connected");
     peer.process.send_signal("KILL");
-    assert_eq!(node.wait_for("disconnected")["code"], "closed_there");
+    assert_eq!(node.wait_for("disconnected")["failure"], "closed_there");
 }
 
 #[test]
 fn peer_that_dialed_is_shown_at_the_host_that_it_came_from() {
     let Some(lan) = create_lan(2) else { return };
-    lan.run_ip(2, &["addr", "add", "10.8.0.2/32", "dev", "lo"]);
-    let mut explorer = start_tui(&lan, 1, &["--no-mdns", "--listen", "/ip4/0.0.0.0/tcp/4001"]);
+    // identify lists addresses in random order.
+    for host in 1..10 {
+        lan.run_ip(2, &["addr", "add", &format!("10.8.0.{host}/32"), "dev", "lo"]);
+    }
+    let explorer = start_tui(&lan, 1, &["--no-mdns", "--listen", "/ip4/0.0.0.0/tcp/4001"]);
     explorer.resize(40, 200);
     explorer.wait_for("10.99.0.1:4001");
-    let addresses = ["--listen", "/ip4/10.8.0.2/tcp/4002", "--listen", "/ip4/10.99.0.2/tcp/4002"];
-    let _peer = Laptop::start(&lan, 2, &[&addresses[..], &["--peer", "10.99.0.1:4001"]].concat());
-    explorer.run("put a b", "put a");
-    explorer.wait_for("10.99.0.2:4002");
-    explorer.assert_hides("10.8.0.2");
+    let mut peer = Laptop::start(&lan, 2, &["--no-mdns"]);
+    peer.wait_for_all(&["/10.8.0.9/tcp/", "/10.99.0.2/tcp/"]);
+    peer.run("dial 10.99.0.1:4001");
+    explorer.wait_for("identify  10.99.0.2");
+    explorer.assert_hides("10.8.0.");
 }

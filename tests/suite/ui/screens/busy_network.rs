@@ -117,6 +117,8 @@ fn line_about_peers_has_the_newest_change_for_30_seconds() {
     for number in 11..=13 {
         join(&mut world, 85.0, number);
     }
+    assert_hides(line_with(&world.screen(147, 15), " joined"), " more");
+    join(&mut world, 85.0, 14);
     assert_shows(&world.clone().at_prompt().screen(147, 15), " more joined");
 
     world.now = timestamp(116.0);
@@ -140,7 +142,7 @@ fn stranger_that_a_lookup_met_is_lost_only_in_the_log() {
 }
 
 #[test]
-fn join_is_listed_beside_the_rate_and_above_its_handover() {
+fn rows_from_peers_are_listed_newest_first_below_the_rate() {
     let mut world = class();
     join(&mut world, 85.0, 9);
     world.apply(86.0, Event::ValuesExchanged { peer: id(9), direction: Direction::Out, count: 4 });
@@ -152,8 +154,8 @@ fn join_is_listed_beside_the_rate_and_above_its_handover() {
     let rows: Vec<&str> = queries.lines().filter(|line| line.contains('←')).collect();
     assert_eq!(rows.len(), 3, "{queries}");
     assert_shows(rows[0], "2 requests/s");
-    assert_shows(rows[1], "joined");
-    assert_shows(rows[2], "got 4 values");
+    assert_shows(rows[1], "got 4 values");
+    assert_shows(rows[2], "joined");
 }
 
 #[test]

@@ -83,8 +83,8 @@ fn viewers_share_node_and_survive_its_restart() {
     piped.type_keys(" ");
     for viewer in [&direct, &piped] {
         viewer.wait_for("the node was restarted");
-        // The only query is the bootstrap, because the new process knows nothing of the earlier ones.
-        viewer.wait_for("· 1 done");
+        // The new process knows nothing of the earlier queries, and its bootstrap is hidden.
+        viewer.wait_until_hidden(" done");
     }
 
     direct.type_keys(key::CTRL_C);

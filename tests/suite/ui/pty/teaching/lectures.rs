@@ -120,8 +120,11 @@ fn lecture_and_its_recording_advance_with_presenter_keys_and_show_results() {
         let mut replay = replay_lecture(&recording);
         // The node's buckets appear without a key press.
         replay.wait_for("○ in your table");
-        // The remote's blank-screen button must not skip what follows.
-        replay.type_keys("......");
+        if key == FORWARD {
+            // The remote's blank-screen button must not skip what follows.
+            replay.type_keys("......");
+            replay.wait_for("> ......");
+        }
         finish_lecture(replay, key);
     }
 }

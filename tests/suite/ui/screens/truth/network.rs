@@ -15,7 +15,7 @@ use kadscope_engine::{
     dht::{Key, Multiaddr, PeerId, Timestamp},
     event::{CommandReply, RecordKind, verdict::OutcomeCode},
     export::Renderers,
-    node::NodeMessage,
+    node::{NodeMessage, SlowAfter},
     recording::Player,
     replay::ReplayModel,
     session::{self, CommandTarget, Progress, Session},
@@ -38,7 +38,7 @@ pub(super) const SHORT_TTL: Duration = Duration::from_secs(20);
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Setup {
     Regular,
-    /// Regular nodes with k = 2.
+    /// Regular nodes with k = 2 that skip no slow peer, so that the holders of a value are known.
     Sparse,
     Expiring,
     Demo,
@@ -141,7 +141,10 @@ impl Network {
         config.identity = self.identities.entry(name.to_owned()).or_insert(config.identity).clone();
         match self.setup {
             Setup::Expiring => config.record_ttl = SHORT_TTL,
-            Setup::Sparse => config.k = 2,
+            Setup::Sparse => {
+                config.k = 2;
+                config.slow_after = SlowAfter::Off;
+            }
             _ => {}
         }
         self.names.insert(config.identity.public().to_peer_id(), name.to_owned());
@@ -262,7 +265,7 @@ impl Drop for Network {
         let regular = "--name NAME --no-mdns --listen /ip4/127.0.0.1/tcp/0, and --peer for each running node";
         let options = match self.setup {
             Setup::Regular => regular.to_owned(),
-            Setup::Sparse => format!("--k 2 {regular}"),
+            Setup::Sparse => format!("--k 2 --slow-after off {regular}"),
             Setup::Expiring => format!("--record-ttl {}s --republish 22h {regular}", SHORT_TTL.as_secs()),
             Setup::Demo => "demo 7 --seed 7 --k 2".to_owned(),
             Setup::DemoWithGuests => format!("demo 7 --seed 7 --tcp=127.0.0.1, and guests with {regular}"),

@@ -1,12 +1,13 @@
 //! A talk with five named nodes and k = 2: a handover, an update, a crash and a newcomer.
 
-use kadscope_engine::state::State;
+use kadscope_engine::{command::Listing, state::State};
 
 use super::{
     super::*,
     begin,
+    checks::list,
     first_steps::unwrapped,
-    network::{Network, Setup},
+    network::{Member, Network, Setup},
     play_checked,
 };
 use crate::common::wait::wait_until_async;
@@ -39,22 +40,24 @@ async fn await_value(network: &Network, name: &str, value: &str) {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 1)]
 async fn closest_publisher_counts_among_the_holders() {
-    let (mut network, [publisher, second, third, ..]) = start().await;
-    for step in ["later".to_owned(), format!("{publisher}: put color red"), format!("quit {second}")] {
+    let (mut network, [publisher, _, third, ..]) = start().await;
+    for step in
+        [format!("{publisher}: put color red"), format!("{third}: remove color"), format!("{publisher}: copies color")]
+    {
         play_checked(&mut network, &step).await;
     }
-    await_value(&network, third, "red").await;
     assert_hides(&queries(&network, publisher), "only 1 of");
-
-    play_checked(&mut network, &format!("{publisher}: copies color")).await;
-    assert_shows(&queries(&network, publisher), "but this node is closer and has the value");
+    let results = list(&network.members[publisher].live(), &Listing::Queries);
+    assert_shows(&results, "but this node is closer and has the value");
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 1)]
 async fn update_reaches_holders_and_a_former_publisher_that_reads_it() {
     let (mut network, [holder, _, _, other, publisher]) = start().await;
     play_checked(&mut network, &format!("{publisher}: put color blue")).await;
-    play_checked(&mut network, &format!("{other}: put color green")).await;
+    // The first publisher is not told of this, so its screen cannot be compared with the holders.
+    network.play(&format!("{other}: put color green")).await;
+    await_value(&network, holder, "green").await;
     assert_shows(&queries(&network, holder), &format!("{other} changed color to green"));
 
     network.play(&format!("{publisher}: get color")).await;
@@ -67,10 +70,17 @@ async fn update_reaches_holders_and_a_former_publisher_that_reads_it() {
 async fn every_screen_is_true_throughout_a_talk() {
     for _ in 0..std::env::var("KADSCOPE_TALKS").map_or(1, |count| count.parse().expect("a number")) {
         let (mut network, [first, second, _, reader, publisher]) = start().await;
+        play_checked(&mut network, &format!("{publisher}: put color red")).await;
+        play_checked(&mut network, &format!("{reader}: get color")).await;
+        // Nobody tells the reader of an update, so its screen is checked again once it has asked.
+        network.play(&format!("{publisher}: put color blue")).await;
+        // A holder may have replicated the first value to a node that is not among the closest. The update misses
+        // that node, which then cannot know what the others hold, nor they when its copy is replaced.
+        if network.members.values().any(|member| holds(&member.live().state, "red")) {
+            network.silent_losers.extend(network.members.values().map(Member::peer));
+        }
         let steps = [
-            format!("{publisher}: put color red"),
             format!("{reader}: get color"),
-            format!("{publisher}: put color blue"),
             format!("quit {first}"),
             format!("crash {second}"),
             format!("{reader}: get color"),
