@@ -4,10 +4,3 @@
 //! three also work for an `Option` or `Vec` of those types. Keys and string-coded enums need no adapter.
 
 pub use crate::model::{failure::deserialize_optional_failure, field::*};
-
-// The names under which these functions were first released.
-#[doc(hidden)]
-pub use self::{
-    deserialize_if_known as known, deserialize_optional_failure as failure_if, excerpt as shown,
-    invalid_value as wrong, register_position as place,
-};

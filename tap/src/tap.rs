@@ -181,6 +181,7 @@ impl<S: RecordStore + Send + 'static> Tap<S> {
 }
 
 /// Methods for behaviours that wrap the tap and consume its reports directly.
+#[doc(hidden)]
 impl<S: RecordStore + Send + 'static> Tap<S> {
     /// Makes the tap collect [`Report`]s until they are taken with [`take_reports`](Self::take_reports).
     #[must_use]

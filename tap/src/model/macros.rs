@@ -17,6 +17,7 @@
 ///
 /// The identifiers in parentheses name the generated accessors. The optional `as` clause implements the serde traits
 /// through [`words!`](crate::words). Serialized codes are part of the recording format and must never change.
+#[doc(hidden)]
 #[macro_export]
 macro_rules! enum_with_words {
     (
@@ -75,6 +76,7 @@ macro_rules! enum_with_words {
 ///
 /// An unknown code, such as one from a later version, is an error unless `or` names a fallback variant. The string
 /// literal describes the expected value in the error message.
+#[doc(hidden)]
 #[macro_export]
 macro_rules! words {
     ($($name:ident::$code_fn:ident $(or $fallback:ident)?: $expected:literal,)*) => {$(

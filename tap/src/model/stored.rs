@@ -133,7 +133,3 @@ pub fn from_provider_record(record: &ProviderRecord, sender: Option<PeerId>) -> 
 pub fn time_until_expiry(expires: Option<Instant>) -> Option<Duration> {
     expires.map(|deadline| deadline.saturating_duration_since(Instant::now()))
 }
-
-// The names under which these functions were first released.
-#[doc(hidden)]
-pub use self::{from_provider_record as provider, from_record as record, time_until_expiry as in_future};

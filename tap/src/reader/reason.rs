@@ -48,7 +48,6 @@ impl Error for OtherPeer {}
 
 /// The error that a transport returns when this machine refuses a connection that was meant for another machine with
 /// the same address.
-#[doc(hidden)]
 #[derive(Clone, Copy, Debug)]
 pub struct RefusedHere;
 
@@ -644,10 +643,3 @@ mod tests {
         assert_eq!(classify_io(&rustix::io::Errno::HOSTDOWN.into()), Some(Failure::Unreachable));
     }
 }
-
-// The names under which these functions were first released.
-#[doc(hidden)]
-pub use self::{
-    from_close_cause as of_closing, from_dial_error as of_dial, from_error_chain as of_chain,
-    from_request_error as of_request, unsupported_address as unspoken,
-};

@@ -202,10 +202,6 @@ pub(crate) fn position(peer: &PeerId) -> Option<Position> {
     }
 }
 
-// The names under which these functions were first released.
-#[doc(hidden)]
-pub use self::clear_positions as forget_places;
-
 #[cfg(test)]
 mod tests {
     use super::*;
