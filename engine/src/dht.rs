@@ -29,9 +29,9 @@ pub use id_space::IdSpace;
 pub use kadscope_tap::{
     ALPHA, Bucket, Cause, Change, ChangeCause, Direction, Distance, EarlierChange, Entry, Failure, KEY_BITS, Key, Kind,
     MAX_K, MAX_LAST, MAX_SHOWN, Mode, Multiaddr, NodeEvent, Obstacle, Outcome, PROTOCOL, PeerId, Phase, Position,
-    QueryCall, QueryId, QueryReturn, RECORD_TTL, REPUBLISH, RecordOrigin, RemovalReason, Reply, Request, Requests,
-    RoutingChange, Rpc, RpcKind, SessionInfo, StoredProvider, StoredRecord, TAIL, Timestamp, Via, Way, hex, is_plain,
-    is_unsafe_char, kad_index, parse_address, parse_peer_id, plain_error_message, short_id, truncate_chars,
+    QueryCall, QueryId, QueryReturn, RECORD_TTL, REPUBLISH, RecordOrigin, RejectedCall, RemovalReason, Reply, Request,
+    Requests, RoutingChange, Rpc, RpcKind, SessionInfo, StoredProvider, StoredRecord, TAIL, Timestamp, Via, Way, hex,
+    is_plain, is_unsafe_char, kad_index, parse_address, parse_peer_id, plain_error_message, short_id, truncate_chars,
 };
 pub use network_size::{SizeEstimate, SizeEstimator};
 pub use quirks::AgentQuirks;

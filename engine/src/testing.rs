@@ -26,7 +26,7 @@ pub fn query_started(query: QueryId, kind: Kind, key: Key, known: Vec<PeerId>) -
 }
 
 pub fn query_started_by(cause: Cause, query: QueryId, kind: Kind, key: Key, known: Vec<PeerId>) -> NodeEvent {
-    NodeEvent::QueryStarted { query, kind, key, cause, known }
+    NodeEvent::QueryStarted { query, kind, key, cause, known: Some(known), wanted: None }
 }
 
 /// Returns one phase of a request that this node sends. It is on time, and names no key.

@@ -168,7 +168,7 @@ impl<'a, W: Write> FileChecker<'a, W> {
     }
 
     fn on_recorded_event(&mut self, recorded: RecordedEvent, line_number: u64) -> io::Result<()> {
-        let RecordedEvent { event, at, details, is_partial } = recorded;
+        let RecordedEvent { event, at, is_partial } = recorded;
         if let Event::Node(NodeEvent::QueryStarted { query, .. }) = &event {
             self.on_query_started(*query, at, line_number)?;
         }
@@ -176,11 +176,7 @@ impl<'a, W: Write> FileChecker<'a, W> {
             self.mark_unreadable(query_id(&event));
         }
 
-        self.on_event(event, at, line_number)?;
-        if let Some(details) = details {
-            self.replay.apply_details(details, at);
-        }
-        Ok(())
+        self.on_event(event, at, line_number)
     }
 
     fn on_event(&mut self, mut event: Event, at: Timestamp, line_number: u64) -> io::Result<()> {

@@ -35,7 +35,7 @@ pub use self::{
         event::{NodeEvent, Timestamp, Via},
         failure::Failure,
         key::{Distance, Key, Position, TAIL, name, short_id},
-        program::{EarlierChange, Obstacle, QueryCall, QueryReturn},
+        program::{EarlierChange, Obstacle, QueryCall, QueryReturn, RejectedCall},
         query::{Cause, Kind, Outcome, QueryId},
         requests::{MAX_LAST, Request, Requests},
         routing_table::{Bucket, Change, ChangeCause, Entry, KEY_BITS, MAX_K, RoutingChange, kad_index},

@@ -4,7 +4,6 @@ mod instances;
 pub(crate) mod line;
 mod poll_monitor;
 mod query_summary;
-pub(crate) mod rejected_call;
 mod rotating_file;
 pub(crate) mod sinks;
 pub(crate) mod socket;

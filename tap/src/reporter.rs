@@ -11,6 +11,7 @@ use std::{
     collections::HashMap,
     future::Future as _,
     io,
+    num::NonZeroUsize,
     panic::Location,
     pin::Pin,
     sync::Arc,
@@ -337,7 +338,7 @@ impl Reporter {
 
     fn report_rejected_call(&mut self) {
         if let Some(call) = self.local_peer.and_then(|local_peer| self.rejections.take_unreported(local_peer)) {
-            self.sinks.send_rejected_call(self.now(), call);
+            self.sinks.send_event(self.now(), call);
         }
     }
 
@@ -476,11 +477,12 @@ impl Reporter {
             self.local_peer = self.local_peer.or_else(|| infer_local_peer(kad));
             let Some(local_peer) = self.local_peer else { return };
 
-            let snapshot = self.snapshot(kad, local_peer, reader, &reports);
+            let mut snapshot = self.snapshot(kad, local_peer, reader, &reports);
             for event in &snapshot {
                 self.removal_detector.on_event(event);
             }
-            self.sinks.send_snapshot(self.now(), snapshot, self.rejections.latest(local_peer).collect());
+            snapshot.extend(self.rejections.latest(local_peer));
+            self.sinks.send_snapshot(self.now(), snapshot);
         }
 
         for report in reports {
@@ -503,11 +505,8 @@ impl Reporter {
     ) {
         let query = self.query_ids.get_or_assign(id);
         let record_key = RecordKey::new(&key.bytes());
-        let event = query_started_event(query, kind, key, initial_peers);
-        match kad.query(&id).and_then(|kad_query| translate::wanted_peers(kad_query.info())) {
-            Some(wanted) => self.sinks.send_query_started(self.now(), event, wanted),
-            None => self.emit(event),
-        }
+        let wanted = kad.query(&id).and_then(|kad_query| translate::wanted_peers(kad_query.info()));
+        self.emit(query_started_event(query, kind, key, initial_peers, wanted));
         if let Some(call) = self.query_call(kad, id) {
             self.emit(NodeEvent::QueryCalled(Box::new(call)));
         }
@@ -597,9 +596,15 @@ impl Reporter {
 
 /// Builds the event for the start of a query. The query is attributed to the program, unless it is of a kind that kad
 /// starts by itself.
-fn query_started_event(query: QueryId, kind: Kind, key: Key, initial_peers: Vec<PeerId>) -> NodeEvent {
+fn query_started_event(
+    query: QueryId,
+    kind: Kind,
+    key: Key,
+    initial_peers: Vec<PeerId>,
+    wanted: Option<NonZeroUsize>,
+) -> NodeEvent {
     let cause = if kind.is_automatic() { Cause::Automatic } else { Cause::Command(query.0) };
-    NodeEvent::QueryStarted { query, kind, key, cause, known: initial_peers }
+    NodeEvent::QueryStarted { query, kind, key, cause, known: Some(initial_peers), wanted }
 }
 
 /// Builds the event for a peer's protocols. The agent and the addresses are empty, because identify passes them only to

@@ -284,6 +284,7 @@ impl Config {
             seed: self.seed,
             up: None,
             started: None,
+            bits: None,
         }
     }
 }

@@ -257,7 +257,7 @@ impl Queries {
     ) -> QueryId {
         let query = self.ids.assign(id);
         let cause = self.commands.on_query_started(id, query);
-        ctx.emit(NodeEvent::QueryStarted { query, kind, key, cause, known });
+        ctx.emit(NodeEvent::QueryStarted { query, kind, key, cause, known: Some(known), wanted: None });
         query
     }
 

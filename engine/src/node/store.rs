@@ -364,8 +364,8 @@ impl Store {
         // A rejected local record is reported by the command that tried to store it.
         let Some(from) = self.requester else { return };
         self.events.push(match kind {
-            RecordKind::Value => NodeEvent::RecordRefused { key: to_key(key), from, failure },
-            RecordKind::Provider => NodeEvent::ProviderRefused { key: to_key(key), from, failure },
+            RecordKind::Value => NodeEvent::RecordRefused { key: to_key(key), from, failure, call: None },
+            RecordKind::Provider => NodeEvent::ProviderRefused { key: to_key(key), from, failure, call: None },
         });
     }
 

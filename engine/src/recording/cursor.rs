@@ -3,10 +3,7 @@
 use std::{collections::BTreeSet, time::SystemTime};
 
 use super::reader::{PositionedItem, ReadItem, Reader, ReaderPosition, RecordedEvent};
-use crate::{
-    dht::Timestamp,
-    event::{Event, LineDetails},
-};
+use crate::{dht::Timestamp, event::Event};
 
 /// Limit on the distinct unknown events that are reported. Further reports would only be noise.
 const MAX_REPORTED_UNKNOWN_EVENTS: usize = 20;
@@ -17,9 +14,6 @@ const MAX_EVENT_NAME_CHARS: usize = 40;
 pub trait Replayable: Clone + Send + Sync + 'static {
     /// Applies an event, and returns the milestones that it reaches.
     fn apply(&mut self, event: Event, at: Timestamp) -> Milestone;
-
-    /// Applies the details of a line. This is called right after its event has been applied.
-    fn apply_details(&mut self, _details: LineDetails, _at: Timestamp) {}
 
     /// Returns `true` if `event` is the first of the events that one key press of a presenter causes.
     fn is_before_press(&self, _event: &Event) -> bool {
@@ -103,13 +97,10 @@ impl<S: Replayable, R: Iterator<Item = PositionedItem>> Cursor<S, R> {
 
     /// Applies the next event and returns its milestones, or returns `None` at the end of the recording.
     pub(super) fn step(&mut self) -> Option<Milestone> {
-        let RecordedEvent { event, at, details, .. } = self.next_event.take()?;
+        let RecordedEvent { event, at, .. } = self.next_event.take()?;
         self.current.time = self.current.time.max(at);
         self.current.events_applied += 1;
         let mut milestone = self.current.state.apply(event, at);
-        if let Some(details) = details {
-            self.current.state.apply_details(details, at);
-        }
 
         // The effects of a key press end where those of the next one start, or where the recording ends.
         self.read_next_event();

@@ -50,8 +50,6 @@ pub enum Derived {
     Query(Box<FinishedQuery>),
     /// The event begins the stream of a viewer, whose commands the node will acknowledge.
     Acknowledges,
-    /// The event begins a session whose IDs have this width.
-    IdBits(u16),
 }
 
 /// The fields of a `command_finished` line.

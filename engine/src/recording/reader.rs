@@ -14,7 +14,7 @@ use super::{
 };
 use crate::{
     dht::{NodeEvent, QueryId, Timestamp},
-    event::{Event, LineDetails},
+    event::Event,
     format::{describe_io_error, pluralize},
 };
 
@@ -73,7 +73,6 @@ pub(super) struct PositionedItem {
 pub struct RecordedEvent {
     pub event: Event,
     pub at: Timestamp,
-    pub details: Option<LineDetails>,
     /// Whether an invalid field was dropped. If so, a [`ProblemKind::InvalidField`] follows.
     pub is_partial: bool,
 }
@@ -284,7 +283,7 @@ impl<R: Read> Reader<R> {
         };
 
         let at = self.position.rebase_timestamp(&event, at);
-        Some(ReadItem::Event(RecordedEvent { event, at, details: decoded.details, is_partial }))
+        Some(ReadItem::Event(RecordedEvent { event, at, is_partial }))
     }
 
     fn defer_problem(&mut self, kind: ProblemKind, line_number: u64, detail: &str) {

@@ -245,8 +245,9 @@ impl EntryEncoder {
         let mut started_nodes = mem::take(&mut self.unannounced_nodes);
         match (event, self.ids) {
             (Event::NetworkStarted(nodes), _) => started_nodes.push(Arc::unwrap_or_clone(nodes)),
-            (event @ Event::Node(NodeEvent::Session(_)), Some(ids)) => {
-                self.encode(&event, &Derived::IdBits(ids.bits()));
+            (Event::Node(NodeEvent::Session(mut session)), Some(ids)) => {
+                session.bits = Some(ids.bits());
+                self.encode(&NodeEvent::Session(session).into(), derived);
             }
             (event, _) => self.encode(&event, derived),
         }

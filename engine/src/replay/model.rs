@@ -6,8 +6,8 @@ use std::{collections::HashMap, sync::Arc, time::SystemTime};
 use crate::{
     command::{Command, Context, Effect, NodeCommand, effect_of, is_pacing_line, parse, parse_node_index},
     demo::MAX_NODES,
-    dht::{Direction, IdSpace, NodeEvent, PeerId, QueryId, Rpc, SessionInfo, Timestamp},
-    event::{CommandId, Event, LineDetails, NodeIndex, RecordKind, StartedNodes, Warning},
+    dht::{Direction, IdSpace, KEY_BITS, NodeEvent, PeerId, QueryId, Rpc, SessionInfo, Timestamp},
+    event::{CommandId, Event, NodeIndex, RecordKind, StartedNodes, Warning},
     recording::{Milestone, Replayable},
     session::MAX_OBSERVED,
     state::{
@@ -141,6 +141,15 @@ impl ReplayModel {
         self.visited.push(node);
         if self.visited.len() > MAX_OBSERVED {
             self.visited.remove(0);
+        }
+    }
+
+    fn set_id_bits(&mut self, bits: u16) {
+        let Some(node) = self.visited.last_mut() else { return };
+        Arc::make_mut(&mut node.state).id_bits = bits;
+        let ids = if self.demo.exists() { IdSpace::new(bits) } else { None };
+        if ids != self.demo.ids {
+            self.demo_mut().ids = ids;
         }
     }
 
@@ -325,23 +334,10 @@ impl Replayable for ReplayModel {
                 state.notices.add(NoticeKind::Warning(Warning::Recorded(text)), at);
             }
         }
-        self.milestone(&event, at)
-    }
-
-    fn apply_details(&mut self, details: LineDetails, at: Timestamp) {
-        let Some(node) = self.visited.last_mut() else { return };
-        let state = Arc::make_mut(&mut node.state);
-        match details {
-            LineDetails::Lookup(details) => state.apply_lookup_details(details),
-            LineDetails::RejectedCall(call) => state.on_call_rejected(*call, at),
-            LineDetails::IdBits(bits) => {
-                state.id_bits = bits;
-                let ids = if self.demo.exists() { IdSpace::new(bits) } else { None };
-                if ids != self.demo.ids {
-                    self.demo_mut().ids = ids;
-                }
-            }
+        if let Event::Node(NodeEvent::Session(session)) = &event {
+            self.set_id_bits(session.bits.unwrap_or(KEY_BITS));
         }
+        self.milestone(&event, at)
     }
 
     fn is_before_press(&self, event: &Event) -> bool {

@@ -182,7 +182,8 @@ fn query_started_event(query: &Query) -> NodeEvent {
         kind: query.kind,
         key: query.key.clone(),
         cause: query.cause,
-        known: query.lookups.first().into_iter().flat_map(Lookup::initial_peers).collect(),
+        known: Some(query.lookups.first().into_iter().flat_map(Lookup::initial_peers).collect()),
+        wanted: None,
     }
 }
 

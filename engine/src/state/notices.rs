@@ -7,8 +7,8 @@ pub use crate::event::Tone;
 use super::push_bounded;
 use crate::{
     command::{Effect, command_for_line, effect_of},
-    dht::{Failure, Key, Kind, Multiaddr, PeerId, QueryId, Timestamp, name::display_key, truncate_chars},
-    event::{CommandId, CommandReply, RejectedCall, ReplyDetail, Verdict, Warning},
+    dht::{Failure, Key, Kind, Multiaddr, PeerId, QueryId, RejectedCall, Timestamp, name::display_key, truncate_chars},
+    event::{CommandId, CommandReply, ReplyDetail, Verdict, Warning},
     format::{Message, pluralize},
     state::peers::is_goodbye,
 };
@@ -111,7 +111,10 @@ pub enum NoticeKind {
     /// The observed program did not poll its swarm for this long.
     NotPolled(Duration),
     /// The observed program's store rejected one of its own calls.
-    CallRejected(Box<RejectedCall>),
+    CallRejected {
+        call: Box<RejectedCall>,
+        description: String,
+    },
     Warning(Warning),
 }
 
@@ -153,14 +156,14 @@ impl NoticeKind {
             Self::NotPolled(duration) => {
                 format!("the program did not poll its swarm for {} s", duration.as_secs()).into()
             }
-            Self::CallRejected(call) => {
+            Self::CallRejected { call, description } => {
                 let when = if call.is_old() { "earlier, " } else { "" };
                 let total = if call.count > 1 {
                     format!(". {} calls have been rejected so far", call.count)
                 } else {
                     String::new()
                 };
-                format!("{when}{}{total}", call.describe()).into()
+                format!("{when}{description}{total}").into()
             }
             Self::Warning(warning) => warning.to_string().into(),
         };
@@ -217,7 +220,7 @@ impl NoticeKind {
             | Self::Listening(_)
             | Self::Success(_) => true,
             Self::PeersLost { failure, .. } => is_goodbye(failure),
-            Self::NotPolled(_) | Self::CallRejected(_) | Self::Warning(_) | Self::Problem(_) => false,
+            Self::NotPolled(_) | Self::CallRejected { .. } | Self::Warning(_) | Self::Problem(_) => false,
         };
         if is_good { Tone::Success } else { Tone::Problem }
     }
@@ -363,9 +366,9 @@ impl Notices {
     }
 
     /// Reports a rejected call in place of the last one with the same source and error, so that a flood is only counted.
-    pub(super) fn on_call_rejected(&mut self, call: RejectedCall, at: Timestamp) {
+    pub(super) fn on_call_rejected(&mut self, call: RejectedCall, description: String, at: Timestamp) {
         let alike = self.entries.iter().enumerate().find_map(|(index, notice)| match &notice.kind {
-            NoticeKind::CallRejected(old) if old.source == call.source && old.error == call.error => {
+            NoticeKind::CallRejected { call: old, .. } if old.source == call.source && old.error == call.error => {
                 Some((index, old.count))
             }
             _ => None,
@@ -377,7 +380,7 @@ impl Notices {
             }
             self.entries.remove(index);
         }
-        self.add(NoticeKind::CallRejected(Box::new(call)), at);
+        self.add(NoticeKind::CallRejected { call: Box::new(call), description }, at);
     }
 
     /// Adds a notice. Always returns `true`, because the screen needs to be redrawn.

@@ -355,7 +355,7 @@ fn history_lines(scene: &Scene, area: Rect) -> Vec<Line<'static>> {
         entries.push(HistoryEntry { at: removed.removed_at, marker: Span::styled(" - ", theme.quiet), description });
     }
     for (at, call) in &state.program.rejected_calls {
-        let description = format!("{}: {}", text::format_ago(*at, now), call.describe());
+        let description = format!("{}: {call}", text::format_ago(*at, now));
         entries.push(HistoryEntry { at: *at, marker: Span::styled(" ✗ ", theme.bad), description });
     }
     let is_listed_as_call = |sender: PeerId| sender == state.session.peer && !state.program.rejected_calls.is_empty();

@@ -3,7 +3,7 @@
 //! The recording format is derived from these types. Fields are written in the order in which they are declared, and a
 //! field that older recordings do not have needs a default.
 
-use std::time::Duration;
+use std::{num::NonZeroUsize, time::Duration};
 
 use libp2p::{Multiaddr, PeerId};
 use serde::{Deserialize, Serialize};
@@ -15,7 +15,7 @@ use super::{
 };
 use crate::{
     Bucket, Cause, EarlierChange, Failure, Key, Kind, Mode, Obstacle, Outcome, QueryCall, QueryId, QueryReturn,
-    RemovalReason, Requests, RoutingChange, Rpc, SessionInfo, StoredProvider, StoredRecord,
+    RejectedCall, RemovalReason, Requests, RoutingChange, Rpc, SessionInfo, StoredProvider, StoredRecord,
 };
 
 /// A point in time, in microseconds since the start of the session.
@@ -164,9 +164,12 @@ pub enum NodeEvent {
         key: Key,
         #[serde(flatten)]
         cause: Cause,
-        /// Up to k peers from this node's routing table that the lookup starts from, closest first.
-        #[serde(default, with = "field")]
-        known: Vec<PeerId>,
+        /// Up to k peers from this node's routing table that the lookup starts from, closest first, if they are reported.
+        #[serde(default, with = "field", skip_serializing_if = "Option::is_none")]
+        known: Option<Vec<PeerId>>,
+        /// The number of closest peers to find, if the program reports it.
+        #[serde(default, deserialize_with = "field::deserialize_if_valid", skip_serializing_if = "Option::is_none")]
+        wanted: Option<NonZeroUsize>,
     },
     /// A Kademlia message was sent or received, or failed.
     Rpc(Rpc),
@@ -215,6 +218,8 @@ pub enum NodeEvent {
         from: PeerId,
         #[serde(flatten)]
         failure: Failure,
+        #[serde(flatten)]
+        call: Option<Box<RejectedCall>>,
     },
     /// A provider record is now in this node's store.
     ProviderAdded(Box<StoredProvider>),
@@ -234,6 +239,8 @@ pub enum NodeEvent {
         from: PeerId,
         #[serde(flatten)]
         failure: Failure,
+        #[serde(flatten)]
+        call: Option<Box<RejectedCall>>,
     },
     /// A summary of the requests so far. The time of each listed request is how long ago it arrived.
     ///

@@ -323,6 +323,13 @@ pub fn deserialize_if_known<'de, T: Deserialize<'de>, D: Deserializer<'de>>(
     Ok(code.and_then(|code| T::deserialize(StrDeserializer::<D::Error>::new(&code)).ok()))
 }
 
+/// Deserializes an optional field that is not worth an error. An invalid value becomes `None`.
+pub fn deserialize_if_valid<'de, T: Deserialize<'de>, D: Deserializer<'de>>(
+    deserializer: D,
+) -> Result<Option<T>, D::Error> {
+    Ok(T::deserialize(serde_json::Value::deserialize(deserializer)?).ok())
+}
+
 /// A predicate for `#[serde(skip_serializing_if = "is_default")]`.
 pub fn is_default<T: Default + PartialEq>(value: &T) -> bool {
     *value == T::default()

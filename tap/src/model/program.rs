@@ -61,3 +61,24 @@ pub struct EarlierChange {
     #[serde(flatten)]
     pub change: RoutingChange,
 }
+
+/// What the tap adds to a refusal if kad has rejected the program's own call.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub struct RejectedCall {
+    /// The name of kad's error variant.
+    pub error: String,
+    /// The file and line of the call.
+    pub source: String,
+    /// How many calls have been rejected, up to and including this one.
+    pub count: u64,
+    #[serde(with = "seconds")]
+    pub ago: Duration,
+}
+
+impl RejectedCall {
+    /// Returns whether the call comes from a snapshot. The report of a flood lags by up to a second or two.
+    #[must_use]
+    pub fn is_old(&self) -> bool {
+        self.ago > Duration::from_secs(3)
+    }
+}

@@ -66,6 +66,9 @@ pub struct SessionInfo {
         skip_serializing_if = "Option::is_none"
     )]
     pub started: Option<SystemTime>,
+    /// The width of the IDs, if they are not whole hashes. It depends on other fields of a line, so the decoder sets it.
+    #[serde(skip_deserializing, skip_serializing_if = "Option::is_none")]
+    pub bits: Option<u16>,
 }
 
 fn default_record_ttl() -> Duration {
@@ -109,6 +112,7 @@ impl SessionInfo {
             seed: None,
             up: None,
             started: None,
+            bits: None,
         }
     }
 

@@ -1,14 +1,10 @@
-//! Adds the fields to a query's lines that its events do not have: the number of peers that it looks for, and a summary
-//! like the one in kadscope's own `query_finished` lines.
+//! Adds a summary to the last line of a query, like the one in kadscope's own `query_finished` lines.
 
-use std::{collections::HashMap, num::NonZeroUsize, time::Duration};
+use std::{collections::HashMap, time::Duration};
 
 use serde::Serialize;
 
-use crate::{
-    Cause, Key, Kind, LineBuffer, NodeEvent, Outcome, PeerId, Phase, QueryId, Rpc, Timestamp,
-    model::field::{self, millis},
-};
+use crate::{Key, Kind, LineBuffer, NodeEvent, Outcome, PeerId, Phase, QueryId, Rpc, Timestamp, model::field::millis};
 
 /// Encodes events, and collects a summary of each running query from the events that pass through.
 #[derive(Default)]
@@ -45,19 +41,6 @@ impl QuerySummary {
     }
 }
 
-/// The fields of [`NodeEvent::QueryStarted`], followed by the number of closest peers that the query looks for.
-#[derive(Serialize)]
-struct QueryStartedLine<'a> {
-    query: QueryId,
-    kind: Kind,
-    key: &'a Key,
-    #[serde(flatten)]
-    cause: Cause,
-    #[serde(with = "field")]
-    known: Vec<PeerId>,
-    wanted: NonZeroUsize,
-}
-
 /// The fields of [`NodeEvent::QueryFinished`], followed by the summary.
 #[derive(Serialize)]
 struct QueryFinishedLine<'a> {
@@ -84,23 +67,6 @@ impl QuerySummarizer {
         }
     }
 
-    /// Like [`Self::encode`], but adds `wanted` to the line if `event` starts a query.
-    pub(crate) fn encode_with_wanted(
-        &mut self,
-        buffer: &mut LineBuffer,
-        at: Timestamp,
-        event: &NodeEvent,
-        wanted: NonZeroUsize,
-    ) {
-        if let NodeEvent::QueryStarted { query, kind, ref key, cause, ref known } = *event {
-            self.update(at, event);
-            let line = QueryStartedLine { query, kind, key, cause, known: known.clone(), wanted };
-            buffer.push_fields(at, "query_started", &line);
-        } else {
-            self.encode(buffer, at, event);
-        }
-    }
-
     fn take_summary(&mut self, query: QueryId, finished_at: Timestamp) -> Option<QuerySummary> {
         let mut summary = self.running.remove(&query)?;
         summary.elapsed += finished_at.since(summary.measured_at);
@@ -117,7 +83,7 @@ impl QuerySummarizer {
                     elapsed: Duration::ZERO,
                     rounds: 0,
                     measured_at: at,
-                    peer_rounds: known.iter().map(|peer| (*peer, 1)).collect(),
+                    peer_rounds: known.iter().flatten().map(|peer| (*peer, 1)).collect(),
                 });
             }
             NodeEvent::QueryCalled(call) => {

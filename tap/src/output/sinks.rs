@@ -6,7 +6,6 @@
 
 use std::{
     io, iter, mem,
-    num::NonZeroUsize,
     path::Path,
     sync::{
         Arc, Mutex,
@@ -25,7 +24,6 @@ use crate::{
     output::{
         poll_monitor::{PollMonitor, forward_lines},
         query_summary::QuerySummarizer,
-        rejected_call::RejectedCall,
         rotating_file::RotatingFile,
         socket::Socket,
     },
@@ -45,21 +43,10 @@ const BATCH_INTERVAL: Duration = Duration::from_millis(10);
 const SNAPSHOT_RETRY_DELAY: Duration = Duration::from_secs(1);
 
 /// A message to the encoder thread.
+#[expect(clippy::large_enum_variant, reason = "nearly all messages are events")]
 enum Message {
     Event(Timestamp, NodeEvent),
-    /// The start of a query that looks for `wanted` peers.
-    QueryStarted {
-        at: Timestamp,
-        event: NodeEvent,
-        wanted: NonZeroUsize,
-    },
-    RejectedCall(Timestamp, Box<RejectedCall>),
-    Snapshot {
-        at: Timestamp,
-        events: Vec<NodeEvent>,
-        rejected_calls: Vec<RejectedCall>,
-        audience: Audience,
-    },
+    Snapshot { at: Timestamp, events: Vec<NodeEvent>, audience: Audience },
 }
 
 /// The sinks that a snapshot is sent to.
@@ -249,12 +236,12 @@ impl Sinks {
     }
 
     /// Queues a snapshot for the sinks that need one.
-    pub(crate) fn send_snapshot(&mut self, at: Timestamp, events: Vec<NodeEvent>, rejected_calls: Vec<RejectedCall>) {
+    pub(crate) fn send_snapshot(&mut self, at: Timestamp, events: Vec<NodeEvent>) {
         let Some(sender) = &self.sender else { return };
         self.shared.snapshot_requested.store(false, Ordering::Relaxed);
 
         let audience = if self.overflowed_at.is_some() { Audience::All } else { Audience::Waiting };
-        self.overflowed_at = match sender.try_send(Message::Snapshot { at, events, rejected_calls, audience }) {
+        self.overflowed_at = match sender.try_send(Message::Snapshot { at, events, audience }) {
             Ok(()) => None,
             Err(_) => Some(Instant::now()),
         };
@@ -263,15 +250,6 @@ impl Sinks {
     /// Queues an event for all sinks. The event is dropped if there are none, or if the queue has overflowed.
     pub(crate) fn send_event(&mut self, at: Timestamp, event: NodeEvent) {
         self.send(Message::Event(at, event));
-    }
-
-    /// Like [`Self::send_event`], for the start of a query that looks for `wanted` peers.
-    pub(crate) fn send_query_started(&mut self, at: Timestamp, event: NodeEvent, wanted: NonZeroUsize) {
-        self.send(Message::QueryStarted { at, event, wanted });
-    }
-
-    pub(crate) fn send_rejected_call(&mut self, at: Timestamp, call: RejectedCall) {
-        self.send(Message::RejectedCall(at, Box::new(call)));
     }
 
     fn send(&mut self, message: Message) {
@@ -321,13 +299,7 @@ impl Encoder {
             for message in iter::once(first).chain(messages.try_iter()) {
                 match message {
                     Message::Event(at, event) => self.summarizer.encode(&mut self.buffer, at, &event),
-                    Message::QueryStarted { at, event, wanted } => {
-                        self.summarizer.encode_with_wanted(&mut self.buffer, at, &event, wanted);
-                    }
-                    Message::RejectedCall(at, call) => self.buffer.push_fields(at, call.event_name, &call),
-                    Message::Snapshot { at, events, rejected_calls, audience } => {
-                        self.send_snapshot(at, &events, &rejected_calls, audience);
-                    }
+                    Message::Snapshot { at, events, audience } => self.send_snapshot(at, &events, audience),
                 }
                 if self.buffer.bytes().len() >= CHUNK_SIZE {
                     self.flush();
@@ -338,13 +310,7 @@ impl Encoder {
         }
     }
 
-    fn send_snapshot(
-        &mut self,
-        at: Timestamp,
-        events: &[NodeEvent],
-        rejected_calls: &[RejectedCall],
-        audience: Audience,
-    ) {
+    fn send_snapshot(&mut self, at: Timestamp, events: &[NodeEvent], audience: Audience) {
         self.flush();
 
         let mut recipients = mem::take(&mut *lock(&self.shared.new_sinks));
@@ -366,9 +332,6 @@ impl Encoder {
         self.sinks = recipients;
         for event in events {
             self.summarizer.encode(&mut self.buffer, at, event);
-        }
-        for call in rejected_calls {
-            self.buffer.push_fields(at, call.event_name, call);
         }
         self.flush();
         self.sinks.splice(..0, up_to_date);

@@ -59,7 +59,7 @@ pub(super) struct FinishedQuery {
 impl FinishedQuery {
     /// Returns the events that replay this query from start to finish.
     fn to_events(&self) -> Vec<NodeEvent> {
-        let mut events = vec![query_started_event(self.id, self.kind, self.key.clone(), Vec::new())];
+        let mut events = vec![query_started_event(self.id, self.kind, self.key.clone(), Vec::new(), None)];
         if let Some(call) = &self.call {
             events.push(NodeEvent::QueryCalled(Box::new(call.clone())));
         }

@@ -8,7 +8,7 @@ use std::{
 
 use libp2p::{PeerId, kad::store};
 
-use crate::{Failure, Key, RpcKind, output::rejected_call::RejectedCall, push_bounded};
+use crate::{Failure, Key, NodeEvent, RejectedCall, RpcKind, push_bounded};
 
 /// The number of calls that a snapshot lists, and that are reported within [`REPORT_PERIOD`]. The rest are counted.
 const MAX_LISTED: usize = 5;
@@ -39,7 +39,7 @@ impl Rejections {
     }
 
     /// Returns the newest call, unless it has been reported, or too many have been lately.
-    pub(super) fn take_unreported(&mut self, local_peer: PeerId) -> Option<RejectedCall> {
+    pub(super) fn take_unreported(&mut self, local_peer: PeerId) -> Option<NodeEvent> {
         let is_flood = || self.report_times.len() == MAX_LISTED && self.report_times[0].elapsed() < REPORT_PERIOD;
         if self.reported_count == self.count || is_flood() {
             return None;
@@ -49,16 +49,21 @@ impl Rejections {
         self.latest(local_peer).next_back()
     }
 
-    pub(super) fn latest(&self, local_peer: PeerId) -> impl DoubleEndedIterator<Item = RejectedCall> {
-        self.latest.iter().map(move |(at, number, Rejection { key, kind, error, location })| RejectedCall {
-            event_name: if *kind == RpcKind::AddProvider { "provider_refused" } else { "record_refused" },
-            key: key.clone(),
-            from: local_peer,
-            failure: if matches!(error, store::Error::ValueTooLarge) { Failure::TooLarge } else { Failure::StoreFull },
-            error: format!("{error:?}"),
-            source: format!("{}:{}", location.file(), location.line()),
-            count: *number,
-            ago: at.elapsed(),
+    pub(super) fn latest(&self, from: PeerId) -> impl DoubleEndedIterator<Item = NodeEvent> {
+        self.latest.iter().map(move |(at, number, Rejection { key, kind, error, location })| {
+            let key = key.clone();
+            let failure =
+                if matches!(error, store::Error::ValueTooLarge) { Failure::TooLarge } else { Failure::StoreFull };
+            let call = Some(Box::new(RejectedCall {
+                error: format!("{error:?}"),
+                source: format!("{}:{}", location.file(), location.line()),
+                count: *number,
+                ago: at.elapsed(),
+            }));
+            match kind {
+                RpcKind::AddProvider => NodeEvent::ProviderRefused { key, from, failure, call },
+                _ => NodeEvent::RecordRefused { key, from, failure, call },
+            }
         })
     }
 }

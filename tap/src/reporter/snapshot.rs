@@ -107,7 +107,7 @@ impl Reporter {
             }
 
             let id = self.query_ids.get_or_assign(kad_id);
-            events.push(query_started_event(id, query.kind, query.key.clone(), query.initial_peers.clone()));
+            events.push(query_started_event(id, query.kind, query.key.clone(), query.initial_peers.clone(), None));
             if let Some(mut call) = self.query_call(kad, kad_id) {
                 call.ran = kad.query(&kad_id).and_then(|kad_query| kad_query.stats().duration());
                 events.push(NodeEvent::QueryCalled(Box::new(call)));

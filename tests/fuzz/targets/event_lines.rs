@@ -24,8 +24,5 @@ fuzz_target!(|bytes: &[u8]| {
         let ReadItem::Event(recorded) = entry.item else { continue };
         encoder.encode(recorded.at, &recorded.event, &Derived::Nothing);
         model.apply(recorded.event, recorded.at);
-        if let Some(details) = recorded.details {
-            model.apply_details(details, recorded.at);
-        }
     }
 });

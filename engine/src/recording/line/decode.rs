@@ -1,6 +1,6 @@
 //! Decodes lines into events. Unknown fields are ignored, and the order of the fields does not matter.
 
-use std::{borrow::Cow, num::NonZeroUsize};
+use std::borrow::Cow;
 
 use serde::{
     Deserialize, Deserializer,
@@ -16,8 +16,8 @@ use super::{
     repair,
 };
 use crate::{
-    dht::{KEY_BITS, NodeEvent, Position, QueryId, Timestamp, field},
-    event::{Event, LineDetails, LookupDetails},
+    dht::{NodeEvent, Position, QueryId, Timestamp, field},
+    event::Event,
 };
 
 /// Lines with more fields than this are not repaired, because a repair may decode the line once per field. No event has
@@ -56,11 +56,6 @@ struct Head<'a> {
     /// The width of a session's positions.
     #[serde(default)]
     bits: Value,
-    /// The initial peers of a query.
-    known: Option<IgnoredAny>,
-    /// The number of closest peers that a query looks for.
-    #[serde(default)]
-    wanted: Value,
 }
 
 /// The peer whose position a line reports.
@@ -86,14 +81,13 @@ impl From<DecodeError> for StrictError {
 /// A decoded line, and what it says beyond its event.
 pub(in crate::recording) struct Decoded {
     pub(in crate::recording) line: DecodedLine,
-    pub(in crate::recording) details: Option<LineDetails>,
     /// This is set for the first line of a session that makes its positions unreliable.
     pub(in crate::recording) position_error: Option<PositionError>,
 }
 
 impl From<DecodedLine> for Decoded {
     fn from(line: DecodedLine) -> Self {
-        Self { line, details: None, position_error: None }
+        Self { line, position_error: None }
     }
 }
 
@@ -159,10 +153,10 @@ impl Decoder {
         };
         for name in suspects {
             if let Some(remaining) = repair::without_field(&fields, name)
-                && let Ok(Decoded { line: DecodedLine::Event(at, event), details, position_error }) =
+                && let Ok(Decoded { line: DecodedLine::Event(at, event), position_error }) =
                     self.decode_fields(&remaining)
             {
-                return Ok(Decoded { line: DecodedLine::Partial(at, event, fault), details, position_error });
+                return Ok(Decoded { line: DecodedLine::Partial(at, event, fault), position_error });
             }
         }
 
@@ -220,21 +214,22 @@ impl Decoder {
             position_error = placement.error;
         }
 
-        let event = decode_event(&head.event, line)?;
+        let mut event = decode_event(&head.event, line)?;
         // Among hashes, only a demo network makes sure that the first bits tell its nodes apart.
-        let is_demo = matches!(&event, Some(Event::Node(NodeEvent::Session(session))) if session.is_demo());
-        let id_bits = if number.is_some() || is_demo { bits.and_then(|bits| bits.try_into().ok()) } else { None };
+        if let Some(Event::Node(NodeEvent::Session(session))) = &mut event
+            && (number.is_some() || session.is_demo())
+        {
+            session.bits = bits.and_then(|bits| bits.try_into().ok());
+        }
         *self = Self { keyspace, ..Self::default() };
-        let details = Some(LineDetails::IdBits(id_bits.unwrap_or(KEY_BITS)));
-        Ok(Decoded { line: head.to_line(at, event), details, position_error })
+        Ok(Decoded { line: head.to_line(at, event), position_error })
     }
 
     fn decode_other(self, head: &Head, line: &str, at: Timestamp) -> Result<Decoded, StrictError> {
         let mut event = decode_event(&head.event, line)?;
-        let mut details = None;
         let mut position_error = event.as_ref().and_then(|event| self.keyspace.find_unplaced_peer(event));
 
-        if let Some(Event::Node(NodeEvent::QueryStarted { query, key, .. })) = &mut event {
+        if let Some(Event::Node(NodeEvent::QueryStarted { key, .. })) = &mut event {
             if let Some(number) = HexNumber::from_field(&head.position)? {
                 let placement = self.keyspace.place_key(number);
                 *key = key.clone().with_position(placement.position);
@@ -242,17 +237,8 @@ impl Decoder {
             } else if self.keyspace != Keyspace::Hashed {
                 position_error = Some(PositionError::MissingKeyPosition);
             }
-
-            details = Some(LineDetails::Lookup(LookupDetails {
-                query: *query,
-                wanted: head.wanted.as_u64().and_then(|count| usize::try_from(count).ok()).and_then(NonZeroUsize::new),
-                lists_initial_peers: head.known.is_some(),
-            }));
         }
-        if let Some(Event::Node(NodeEvent::RecordRefused { .. } | NodeEvent::ProviderRefused { .. })) = event {
-            details = serde_json::from_str(line).ok().map(LineDetails::RejectedCall);
-        }
-        Ok(Decoded { line: head.to_line(at, event), details, position_error })
+        Ok(Decoded { line: head.to_line(at, event), position_error })
     }
 }
 

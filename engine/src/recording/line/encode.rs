@@ -54,15 +54,6 @@ struct ViewerSession<'a> {
     acks: bool,
 }
 
-/// The fields of the `session` line of a demo network with short IDs.
-#[derive(Serialize)]
-struct ShortIdSession<'a> {
-    version: u64,
-    #[serde(flatten)]
-    session: &'a SessionInfo,
-    bits: u16,
-}
-
 impl Encoder {
     /// Encodes an event as a line.
     pub fn encode(&mut self, at: Timestamp, event: &Event, derived: &Derived) -> &[u8] {
@@ -110,9 +101,6 @@ impl Encoder {
             }
             (Event::Node(NodeEvent::Session(session)), Derived::Acknowledges) => {
                 self.buffer.push_fields(at, "session", &ViewerSession { version: VERSION, session, acks: true });
-            }
-            (Event::Node(NodeEvent::Session(session)), &Derived::IdBits(bits)) => {
-                self.buffer.push_fields(at, "session", &ShortIdSession { version: VERSION, session, bits });
             }
             (Event::Node(event), _) => self.buffer.push_node_event(at, event),
             (event, _) => self.buffer.push_event(at, event),

@@ -162,7 +162,7 @@ impl Keyspace {
 
         let is_unplaced = |peer: &&PeerId| !has_reported_position(peer);
         let peer = match event {
-            Event::Node(NodeEvent::QueryStarted { known, .. }) => known.iter().find(is_unplaced),
+            Event::Node(NodeEvent::QueryStarted { known, .. }) => known.iter().flatten().find(is_unplaced),
             Event::Node(NodeEvent::Rpc(rpc)) if rpc.direction == Direction::Out && rpc.query.is_some() => {
                 let returned = match &rpc.phase {
                     Phase::Answered { closer, .. } => closer.as_slice(),

@@ -171,7 +171,9 @@ fn estimate_size(event: &Event) -> usize {
         Event::Node(NodeEvent::RoutingTable { buckets }) => {
             buckets.iter().map(|bucket| ITEM_BYTES * (1 + bucket.entries.len())).sum()
         }
-        Event::Node(NodeEvent::QueryStarted { key, known, .. }) => key.bytes().len() + ITEM_BYTES * known.len(),
+        Event::Node(NodeEvent::QueryStarted { key, known, .. }) => {
+            key.bytes().len() + ITEM_BYTES * known.as_ref().map_or(0, Vec::len)
+        }
         Event::Node(NodeEvent::QueryFinished { outcome, .. }) => {
             // The estimate includes the derived data.
             ITEM_BYTES * (4 + 2 * outcome.closest.len() + outcome.unconfirmed.len())

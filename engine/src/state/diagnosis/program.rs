@@ -4,10 +4,9 @@ use std::{collections::VecDeque, time::Duration};
 
 use crate::{
     dht::{
-        AddressScope, Failure, Key, Kind, Multiaddr, NodeEvent, Obstacle, PeerId, Reply, Rpc, RpcKind, Timestamp,
-        sanitize_message,
+        AddressScope, Failure, Key, Kind, Multiaddr, NodeEvent, Obstacle, PeerId, RejectedCall, Reply, Rpc, RpcKind,
+        Timestamp, name::display_key, sanitize_message, truncate_chars,
     },
-    event::RejectedCall,
     format::{format_peer_count, inflect},
     state::{HashMap, Peer, PeerStatus, Query, State, notices::NoticeKind, push_bounded},
 };
@@ -29,7 +28,7 @@ pub struct ProgramReport {
     /// When the program stopped polling its swarm, or `None` if it is polling.
     pub not_polled_since: Option<Timestamp>,
     /// The latest calls that kad has rejected, oldest first, each with its time.
-    pub rejected_calls: VecDeque<(Timestamp, RejectedCall)>,
+    pub rejected_calls: VecDeque<(Timestamp, String)>,
     /// The DHT servers that have connected, each with the reason, if any, why it is not in the routing table.
     servers: HashMap<PeerId, Option<Obstacle>>,
     /// The values whose local copy has expired.
@@ -78,9 +77,10 @@ impl ProgramReport {
 }
 
 impl State {
-    pub fn on_call_rejected(&mut self, call: RejectedCall, now: Timestamp) {
-        self.notices.on_call_rejected(call.clone(), now);
-        push_bounded(&mut self.program.rejected_calls, (now.before(call.ago), call), MAX_REJECTED_CALLS);
+    pub(in crate::state) fn on_call_rejected(&mut self, key: &Key, call: &RejectedCall, now: Timestamp) {
+        let description = describe_rejected_call(key, call);
+        self.notices.on_call_rejected(call.clone(), description.clone(), now);
+        push_bounded(&mut self.program.rejected_calls, (now.before(call.ago), description), MAX_REJECTED_CALLS);
     }
 
     /// Lists a peer's record that a tapped program has refused. kad does not say why.
@@ -267,4 +267,19 @@ impl Query {
             _ => self.quorum_size.to_string(),
         }
     }
+}
+
+/// Says what was rejected where, and which setting is the limit.
+fn describe_rejected_call(key: &Key, RejectedCall { error, source, .. }: &RejectedCall) -> String {
+    /// Texts from another program are cut to this length, so that the advice after them stays visible.
+    const MAX_FIELD_CHARS: usize = 100;
+
+    let [key, error, source] = [&display_key(key), error, source].map(|text| truncate_chars(text, MAX_FIELD_CHARS));
+    let advice = match error.as_str() {
+        "ValueTooLarge" => "; raise `MemoryStoreConfig::max_value_bytes`",
+        "MaxRecords" => "; raise `MemoryStoreConfig::max_records`",
+        "MaxProvidedKeys" => "; raise `MemoryStoreConfig::max_provided_keys`",
+        _ => "",
+    };
+    format!("the store rejected {key} with `{error}`{advice} ({source})")
 }

@@ -1,10 +1,11 @@
 //! Selects the rules for a node's lookups, and decides which violations are shown.
 
+use std::num::NonZeroUsize;
+
 use kadscope_tap::name::own_name;
 
 use crate::{
-    dht::{Key, Kind, MAX_K, NodeEvent, PeerId, Rpc, SessionInfo, Timestamp},
-    event::LookupDetails,
+    dht::{Key, Kind, MAX_K, NodeEvent, PeerId, QueryId, Rpc, SessionInfo, Timestamp},
     state::{
         Lookup, Query, State,
         queries::{
@@ -72,19 +73,24 @@ impl State {
         uses_libp2p_kad || query.stored_at.contains(&self.session.peer) || self.records.find_value(&key).is_some()
     }
 
-    /// Applies the details of a query that has just started.
-    pub fn apply_lookup_details(&mut self, details: LookupDetails) {
+    /// Decides what the lookup of a query that has just started must achieve.
+    pub(in crate::state) fn set_lookup_goals(
+        &mut self,
+        query: QueryId,
+        lists_initial_peers: bool,
+        wanted: Option<NonZeroUsize>,
+    ) {
         let is_generic = self.effective_rules().is_generic();
         // libp2p-kad's list of initial peers is exact, so an empty one is believed.
-        let knows_peers = (is_generic || !details.lists_initial_peers) && self.has_evidence_of_peers();
+        let knows_peers = (is_generic || !lists_initial_peers) && self.has_evidence_of_peers();
 
-        let query = self.queries.get_mut(details.query).filter(|query| query.finished.is_none());
+        let query = self.queries.get_mut(query).filter(|query| query.finished.is_none());
         let Some(lookup) = query.and_then(|query| query.lookups.last_mut()) else { return };
         if knows_peers {
             lookup.require_request();
         }
         // Under the generic rules, every lookup has to find k peers.
-        if !is_generic && let Some(wanted) = details.wanted {
+        if !is_generic && let Some(wanted) = wanted {
             lookup.num_results = wanted.get();
         }
     }

@@ -347,7 +347,7 @@ async fn refused_records_are_reported_with_sender() {
     alice.run_ok("put a value").await;
     bob.submit("put b value").await;
     let event = holder.wait_for_event(|event| matches!(event, Event::Node(NodeEvent::RecordRefused { .. }))).await;
-    let expected = NodeEvent::RecordRefused { key: key("b"), from: bob_id, failure: Failure::StoreFull };
+    let expected = NodeEvent::RecordRefused { key: key("b"), from: bob_id, failure: Failure::StoreFull, call: None };
     assert_eq!(event, Event::Node(expected));
 
     // The store keeps only k providers per key.
@@ -359,7 +359,8 @@ async fn refused_records_are_reported_with_sender() {
         .await;
     bob.submit("provide c").await;
     let event = holder.wait_for_event(|event| matches!(event, Event::Node(NodeEvent::ProviderRefused { .. }))).await;
-    let expected = NodeEvent::ProviderRefused { key: key("c"), from: bob_id, failure: Failure::TooManyProviders };
+    let expected =
+        NodeEvent::ProviderRefused { key: key("c"), from: bob_id, failure: Failure::TooManyProviders, call: None };
     assert_eq!(event, Event::Node(expected));
 
     for kind in [RpcKind::PutValue, RpcKind::AddProvider] {

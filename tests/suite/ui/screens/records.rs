@@ -65,7 +65,10 @@ fn with_records() -> World {
     let song = Key::sha256_multihash("song");
     world.apply(81.0, NodeEvent::RecordExpired { key: Key::new("short"), why: Some(RemovalReason::Expired) });
     world.apply(82.0, NodeEvent::ProviderExpired { key: song, peer: id(5), why: Some(RemovalReason::Removed) });
-    world.apply(84.0, NodeEvent::RecordRefused { key: Key::new("big"), from: id(6), failure: Failure::StoreFull });
+    world.apply(
+        84.0,
+        NodeEvent::RecordRefused { key: Key::new("big"), from: id(6), failure: Failure::StoreFull, call: None },
+    );
     world
 }
 

@@ -531,8 +531,13 @@ fn store_events() -> Vec<Event> {
     let request = |key, reply| Request { at: SHORT_DURATION, peer: peer(2), kind: RpcKind::GetProviders, key, reply };
     let recent_requests = [request(None, None), request(Some(Key::new(BINARY_DATA)), Some(Reply::Closer(3)))];
     events.extend([
-        Event::Node(NodeEvent::RecordRefused { key: key(), from: peer(2), failure: Failure::StoreFull }),
-        Event::Node(NodeEvent::ProviderRefused { key: key(), from: peer(2), failure: Failure::TooManyProviders }),
+        Event::Node(NodeEvent::RecordRefused { key: key(), from: peer(2), failure: Failure::StoreFull, call: None }),
+        Event::Node(NodeEvent::ProviderRefused {
+            key: key(),
+            from: peer(2),
+            failure: Failure::TooManyProviders,
+            call: None,
+        }),
         Event::Node(NodeEvent::Requests(Box::default())),
         Event::Node(NodeEvent::Requests(Box::new(Requests::from_parts(
             |direction, kind| kind as u64 + 10 * u64::from(direction == Direction::Out),
@@ -671,8 +676,16 @@ fn routing_table_events() -> Vec<(Event, Derived)> {
 }
 
 fn query_events() -> Vec<(Event, Derived)> {
-    let started =
-        |kind, cause, known| Event::Node(NodeEvent::QueryStarted { query: QUERY_ID, kind, key: key(), cause, known });
+    let started = |kind, cause, known| {
+        Event::Node(NodeEvent::QueryStarted {
+            query: QUERY_ID,
+            kind,
+            key: key(),
+            cause,
+            known: Some(known),
+            wanted: None,
+        })
+    };
     let mut events: Vec<_> =
         Kind::ALL.map(|kind| (started(kind, Cause::Command(1), vec![peer(2)]), Derived::Nothing)).into();
     let found =
