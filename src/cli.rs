@@ -65,9 +65,6 @@ pub enum Input {
     after_help = help::PROGRAM_EXAMPLES
 )]
 pub struct Arguments {
-    /// Accepted for scripts of earlier versions: the texts are in English.
-    #[arg(long, global = true, hide = true, value_parser = values::parse_language)]
-    lang: Option<()>,
     #[command(flatten)]
     options: Options,
     /// Use a simpler layout for presentations. Hides addresses, agent names and bucket indices

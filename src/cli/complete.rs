@@ -183,8 +183,5 @@ mod tests {
         assert_eq!(completions(&["run", "--network", "ipfs-"]), ["ipfs-lan"]);
         assert_eq!(completions(&["run", "-c", "prov"]), ["provide", "providers"]);
         assert_eq!(completions(&["--mode", "s"]), ["server"]);
-
-        let options = completions(&["--l"]);
-        assert!(!options.contains(&"--lang".to_owned()), "a hidden option is offered: {options:?}");
     }
 }

@@ -41,8 +41,7 @@ const CONFIG_ENV_VAR: &str = "KADSCOPE_CONFIG";
 const TOP_LEVEL_SETTINGS: [&str; 4] = ["theme", "mouse", "ascii", "present"];
 
 /// The options that a section cannot set, because they are top-level settings or select what the program does.
-const EXCLUDED_OPTIONS: [&str; 10] =
-    ["help", "version", "lang", "config", "theme", "ascii", "present", "script", "ids", "bits"];
+const EXCLUDED_OPTIONS: [&str; 9] = ["help", "version", "config", "theme", "ascii", "present", "script", "ids", "bits"];
 
 /// The options that describe a network. `--network` on the command line overrides all of them.
 const NETWORK_OPTIONS: [&str; 7] = ["network", "protocol", "bootstrap", "mode", "peer", "swarm-key", "mdns"];

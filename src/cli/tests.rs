@@ -163,16 +163,6 @@ fn demo_has_200_nodes_and_opens_no_port() {
 }
 
 #[test]
-fn obsolete_language_option_is_accepted() {
-    for line in ["--lang en", "--lang en demo", "demo --lang en", "replay a --lang en-GB", "run -c help --lang en"] {
-        assert!(parse(format!("kadscope {line}").split(' '), None).is_ok(), "{line}");
-    }
-
-    let message = usage_error("kadscope --lang tlh");
-    assert!(message.contains("expected one of: en"), "{message}");
-}
-
-#[test]
 fn demo_network_can_be_started_again() {
     let Task::Explore(app::Config { session: session::Config::Demo(demo), rerun_command: Some(line), .. }) =
         task("kadscope --k 4 demo 12 --latency 0")

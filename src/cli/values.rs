@@ -285,9 +285,3 @@ pub(super) fn parse_size(text: &str) -> Result<u64, String> {
     }
     Ok(bytes)
 }
-
-/// Accepts English in any regional variant, such as `en`, `en-GB` or `en_GB.UTF-8`, and no other language.
-pub(super) fn parse_language(tag: &str) -> Result<(), String> {
-    let language = tag.split(['-', '_', '.', '@']).next().unwrap_or_default();
-    if language.eq_ignore_ascii_case("en") { Ok(()) } else { Err("expected one of: en".to_owned()) }
-}
