@@ -175,7 +175,7 @@ impl SavedRecords {
                     if old.value == record.value {
                         record.publication = old.publication;
                     } else {
-                        record.replaced.insert(Digest::new(&old.value), old.publication.and_then(|sent| sent.expires));
+                        record.replaced.insert(Digest::new(&old.value));
                     }
                 }
                 self.by_key.insert(name, record);

@@ -114,13 +114,8 @@ const PROTOCOL_VERSION: &str = "/kadscope/1.0.0";
 pub(super) const AGENT: &str = concat!("kadscope/", env!("CARGO_PKG_VERSION"));
 
 pub(super) fn classify_peer(info: &identify::Info, config: &Config) -> PeerKind {
-    // Demo nodes stand for other programs. Unlike regular nodes, they lack AutoNAT.
-    let is_regular_kadscope =
-        info.agent_version.starts_with("kadscope/") && info.protocols.contains(&autonat::DIAL_BACK_PROTOCOL);
     if info.protocols.contains(&version_protocol::name(&config.protocol)) {
         PeerKind::Versioned
-    } else if is_regular_kadscope {
-        PeerKind::OlderKadscope
     } else {
         PeerKind::OtherProgram
     }

@@ -28,7 +28,6 @@ pub(in crate::node) enum PeerKind {
     #[default]
     Unknown,
     Versioned,
-    OlderKadscope,
     OtherProgram,
 }
 

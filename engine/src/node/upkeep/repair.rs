@@ -20,8 +20,6 @@
 //! followed others. If one of these rules applies but a holder has not answered its version request, the decision is
 //! postponed. `docs/internals/versions.md` has the reasons.
 
-use std::time::SystemTime;
-
 use super::{FoundCopy, entry::Entry};
 use crate::{
     dht::{Digest, PeerId, Version},
@@ -44,8 +42,6 @@ pub(super) struct Comparison<'a, 'b> {
     pub(super) held: HeldValue,
     pub(super) entry: &'b Entry,
     pub(super) found: &'a [FoundCopy],
-    /// Returns when a copy expires, if its holder is known to count its TTL down.
-    pub(super) expiry_of: &'b dyn Fn(&FoundCopy) -> Option<SystemTime>,
 }
 
 impl<'a> Comparison<'a, '_> {
@@ -132,7 +128,7 @@ impl<'a> Comparison<'a, '_> {
     fn was_replaced_by_this_node(&self, copy: &FoundCopy) -> bool {
         let Some(replaced) = &self.entry.restored else { return false };
         let may_be_own = copy.publisher.is_none() || self.has_same_publisher(copy);
-        may_be_own && replaced.contains(copy.stamp.digest, (self.expiry_of)(copy))
+        may_be_own && replaced.contains(copy.stamp.digest)
     }
 
     /// Returns whether any holder has this value with an older version than this node's.

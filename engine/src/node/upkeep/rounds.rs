@@ -121,15 +121,7 @@ impl Upkeep {
             return ControlFlow::Continue(());
         };
 
-        let wall_clock = node.wall_clock();
-        let expiry_of = |copy: &FoundCopy| {
-            if self.peers.kind(&copy.holder) != PeerKind::OlderKadscope {
-                return None;
-            }
-            let expires = copy.expires?;
-            wall_clock.checked_add(expires.saturating_duration_since(now))
-        };
-        let comparison = Comparison { held, entry, found: &result.copies, expiry_of: &expiry_of };
+        let comparison = Comparison { held, entry, found: &result.copies };
 
         match comparison.decide() {
             Repair::Keep => job.waiting_peers.extend(comparison.stale_holders()),
@@ -201,7 +193,7 @@ impl Upkeep {
             let needs_value = match found.iter().find(|copy| copy.holder == peer) {
                 Some(copy) => !is_same(copy) && has_missed_put(copy),
                 // Another program may have removed its value on purpose.
-                None => is_undisputed && (is_own || self.peers.kind(&peer) == PeerKind::OlderKadscope),
+                None => is_undisputed && is_own,
             };
             if needs_value && !self.peers.is_refusing(&peer, now) {
                 recipients.push(peer);

@@ -5,7 +5,7 @@ mod machine;
 mod network;
 
 use super::{
-    PeerKind::{OlderKadscope, OtherProgram, Versioned},
+    PeerKind::{OtherProgram, Versioned},
     *,
 };
 use crate::{
@@ -222,15 +222,13 @@ fn old_value_does_not_return_after_a_short_lived_update() {
 }
 
 #[test]
-fn last_replica_goes_to_an_older_kadscope_but_not_to_another_program() {
-    for (kind, copy, unconfirmed) in [(OlderKadscope, "value", 0), (OtherProgram, "-", 1)] {
-        let mut network = start(&[Versioned; 2]);
-        network.fill(1);
-        assert_eq!(network.quit(0), 0);
-        network.join(kind);
-        assert_eq!(network.quit(1), unconfirmed, "{kind:?}");
-        assert_eq!(network.copies(), [copy]);
-    }
+fn last_replica_does_not_go_to_another_program() {
+    let mut network = start(&[Versioned; 2]);
+    network.fill(1);
+    assert_eq!(network.quit(0), 0);
+    network.join(OtherProgram);
+    assert_eq!(network.quit(1), 1);
+    assert_eq!(network.copies(), ["-"]);
 }
 
 #[test]
