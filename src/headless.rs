@@ -228,7 +228,7 @@ pub async fn attach(config: AttachConfig) -> Result<ExitReason, Error> {
         }
         connected = connecting => connected.map_err(|_| Error::Panicked)?.map_err(connection_error)?,
     };
-    let ScriptSession { observed, commands, history_start, host_program, closed } = session;
+    let ScriptSession { observed, commands, history_start, host_program, has_acks, closed } = session;
 
     let hub = commands.hub.clone();
     let output = Output::spawn(io::stdout())?;
@@ -241,7 +241,7 @@ pub async fn attach(config: AttachConfig) -> Result<ExitReason, Error> {
         demo,
         commands,
         progress,
-        attachment: Some(Attachment { history_start, host_program, controls_pause }),
+        attachment: Some(Attachment { history_start, host_program, has_acks, controls_pause }),
         printer: Printer::new(output.clone(), if json { ResultFormat::Json } else { ResultFormat::Plain }),
         quiz_answers: None,
         command_timeout,

@@ -12,6 +12,7 @@ mod relay;
 mod script_session;
 
 use std::{
+    collections::VecDeque,
     fs::File,
     io::{self, Write},
     path::{Path, PathBuf},
@@ -31,12 +32,13 @@ use parking_lot::Mutex;
 
 use crate::{
     command::{Command, Context, parse, typed_key},
+    event::Event,
     recording::{
         OpenError,
         line::{DecodedLine, decode_line},
         messages::{NOT_RECORDING_MESSAGE, already_recording_message, write_error_message},
     },
-    session::{CommandTicket, IdSender, SentLines},
+    session::{CommandTicket, IdSender},
 };
 use connection::Connection;
 pub use connection::Forwarder;
@@ -46,6 +48,9 @@ pub use instances::other_instances;
 pub(crate) use instances::other_recordings;
 pub use relay::relay_stdio;
 pub use script_session::ScriptSession;
+
+/// Without acknowledgments, nothing would say which result belongs to a command.
+pub const NO_ACKS_MESSAGE: &str = "not sent: the node does not acknowledge commands. If it is a kadscope, upgrade it";
 
 /// The time between two attempts to connect, or to create a spool file.
 const RETRY_INTERVAL: Duration = Duration::from_secs(1);
@@ -105,7 +110,9 @@ struct Shared {
     restart_requested: AtomicBool,
     is_closed: AtomicBool,
     commands_tx: Sender<(String, IdSender)>,
-    sent_lines: Mutex<SentLines<IdSender>>,
+    has_acks: AtomicBool,
+    /// The commands that the node has yet to acknowledge, oldest first.
+    sent: Mutex<VecDeque<IdSender>>,
     recording: Mutex<Option<SpoolCopier>>,
 }
 
@@ -139,7 +146,8 @@ impl RemoteNode {
             restart_requested: AtomicBool::new(false),
             is_closed: AtomicBool::new(false),
             commands_tx,
-            sent_lines: Mutex::new(SentLines::new(connection.has_acks)),
+            has_acks: AtomicBool::new(connection.has_acks),
+            sent: Mutex::default(),
             recording: Mutex::default(),
         });
 
@@ -182,6 +190,9 @@ impl RemoteNode {
             || format!("not sent: there is no connection to {}. Try again when the header shows LIVE", self.name());
         if !self.is_connected() {
             return Err(not_connected());
+        }
+        if !self.0.has_acks.load(Relaxed) {
+            return Err(NO_ACKS_MESSAGE.to_owned());
         }
         // Sending the line preserves how its key was typed. That is safe only if the line does not abbreviate a peer
         // or name a local file.
@@ -246,7 +257,7 @@ impl Shared {
             // before the user learns of the disconnect, so that it cannot overwrite a request.
             self.restart_requested.store(needs_new_file, Relaxed);
             self.is_connected.store(false, Release);
-            self.sent_lines.lock().clear();
+            self.sent.lock().clear();
             let reason = connection.close();
 
             if needs_new_file {
@@ -292,7 +303,8 @@ impl Shared {
                     if feed.on_connected(&connection.first_line).is_ok() {
                         *self.spool_file.lock() = feed.file();
                         let mut writer = self.writer.lock();
-                        *self.sent_lines.lock() = SentLines::new(connection.has_acks);
+                        self.sent.lock().clear();
+                        self.has_acks.store(connection.has_acks, Relaxed);
                         *writer = connection.writer.take();
                         self.is_connected.store(true, Relaxed);
                         return Some(connection);
@@ -311,7 +323,7 @@ impl Shared {
     fn send_commands(&self, commands: &Receiver<(String, IdSender)>) {
         for (line, id_tx) in commands {
             if let Some(writer) = self.writer.lock().as_mut() {
-                self.sent_lines.lock().push(&line, id_tx);
+                self.sent.lock().push_back(id_tx);
                 // If the write fails, the event stream ends too, and the receiving thread reports that.
                 let _ = write_line(writer, &line);
             }
@@ -320,10 +332,10 @@ impl Shared {
 
     /// Passes on the ID of a command that was sent, if a line reveals it.
     fn find_command_id(&self, line: &[u8]) {
-        let mut sent_lines = self.sent_lines.lock();
-        if !sent_lines.is_empty()
-            && let Ok(DecodedLine::Event(_, event)) = decode_line(line)
-            && let Some((command_id, id_tx)) = sent_lines.on_event(&event)
+        let mut sent = self.sent.lock();
+        if !sent.is_empty()
+            && let Ok(DecodedLine::Event(_, Event::CommandAccepted { command_id })) = decode_line(line)
+            && let Some(id_tx) = sent.pop_front()
         {
             id_tx.send_replace(Some(command_id));
         }

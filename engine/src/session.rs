@@ -5,7 +5,7 @@
 //!   file_commands   runs the commands that write files, which need no node
 //!   value_files     reads and writes the files of `put --file` and `get --output`
 //!   mirror          applies the events of a node in another process
-//!   sent_lines      learns the IDs that such a node gives to commands
+//!   ticket          the ID of a command, which such a node reveals later
 //!   observed        tracks the nodes observed so far, each with its state
 //!   hub             applies events to states, then forwards them to recordings and scripts
 //!   snapshot        converts a state into the events that a recording begins with
@@ -17,9 +17,9 @@ mod file_commands;
 mod hub;
 mod mirror;
 mod observed;
-mod sent_lines;
 mod signals;
 mod snapshot;
+mod ticket;
 pub mod value_files;
 
 pub(crate) use commands::unavailable_message;
@@ -32,9 +32,9 @@ pub use hub::{
 pub(crate) use mirror::Mirror;
 pub(crate) use observed::MAX_OBSERVED;
 pub use observed::{ObservedState, StateReceiver};
-pub use sent_lines::CommandTicket;
-pub(crate) use sent_lines::{IdSender, SentLines};
 pub use signals::{Hangups, Signal, next_interrupt, service_shutdown_signal, shutdown_signal};
+pub use ticket::CommandTicket;
+pub(crate) use ticket::IdSender;
 
 use std::sync::Arc;
 

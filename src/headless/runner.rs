@@ -51,6 +51,7 @@ use kadscope_engine::{
     event::{CommandId, CommandReply, IDENTIFY_TIMEOUT, NodeIndex},
     export::{self, Renderers},
     format::format_exact_duration,
+    remote::NO_ACKS_MESSAGE,
     session::{
         CommandSender, ObservedState, Progress, run_file_command,
         value_files::{self, ResolvedCommand},
@@ -85,6 +86,7 @@ pub(super) struct Attachment {
     pub(super) history_start: Timestamp,
     /// The program that embeds the node, if it is not kadscope.
     pub(super) host_program: Option<String>,
+    pub(super) has_acks: bool,
     /// Whether the script pauses, steps or resumes queries. If not, it waits for whoever has paused them.
     pub(super) controls_pause: bool,
 }
@@ -94,6 +96,9 @@ impl Attachment {
     fn refusal(&self, line: &str) -> Option<String> {
         if let Some(program) = &self.host_program {
             return Some(format!("{program} takes no commands from attached sessions; use the program directly"));
+        }
+        if !self.has_acks {
+            return Some(NO_ACKS_MESSAGE.to_owned());
         }
         let is_one_line = !line.trim().contains(['\n', '\r']) && line.len() < MAX_LINE_BYTES;
         (!is_one_line).then(|| NOT_ONE_LINE_MESSAGE.to_owned())

@@ -29,7 +29,7 @@ use crate::{
 };
 
 /// How long a node must be silent before its history counts as complete, unless it has promised to mark the end with a
-/// clock event. Older versions and programs that embed the tap make no such promise.
+/// clock event. Programs that embed the tap make no such promise.
 const HISTORY_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// A script waits for each command to start, so only a few are ever queued.
@@ -43,6 +43,8 @@ pub struct ScriptSession {
     pub history_start: Timestamp,
     /// The program that embeds the node, if it is not kadscope. Such a program accepts no commands.
     pub host_program: Option<String>,
+    /// Whether the node acknowledges commands. If not, it must be sent none.
+    pub has_acks: bool,
     /// Completes when the connection has ended.
     pub closed: oneshot::Receiver<()>,
 }
@@ -98,7 +100,7 @@ impl ScriptSession {
             // The node identifies itself later.
             _ => (Timestamp::default(), SessionInfo::new(PeerId::random())),
         };
-        let (mirror, observed) = Mirror::new(session, has_acks);
+        let (mirror, observed) = Mirror::new(session);
         let (inbox_tx, inbox_rx) = mpsc::channel(COMMAND_QUEUE_CAPACITY);
         let commands = CommandSender::new(CommandTarget::Remote(inbox_tx), mirror.hub());
 
@@ -123,7 +125,7 @@ impl ScriptSession {
                 && deadline.is_none_or(|deadline| Instant::now() < deadline)
             {}
         }
-        Ok(Self { observed, commands, history_start, host_program, closed })
+        Ok(Self { observed, commands, history_start, host_program, has_acks, closed })
     }
 }
 

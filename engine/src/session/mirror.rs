@@ -3,12 +3,16 @@
 //! The node numbers the commands of all its viewers. The mirror gives the commands of this process their own numbers
 //! instead, and all others the number 0.
 
-use std::{collections::HashMap, sync::Arc, time::Instant};
+use std::{
+    collections::{HashMap, VecDeque},
+    sync::Arc,
+    time::Instant,
+};
 
 use parking_lot::Mutex;
 use tokio::sync::watch;
 
-use super::{Hub, ObservedState, SentLines, commands::RemoteCommand};
+use super::{Hub, ObservedState, commands::RemoteCommand};
 use crate::{
     command::{Command, DirectQuery, NodeCommand},
     dht::{Cause, Key, NodeEvent, PeerId, SessionInfo, Timestamp},
@@ -26,7 +30,8 @@ pub(crate) struct Mirror {
     peer: PeerId,
     state: watch::Sender<Arc<State>>,
     clock: Arc<Mutex<RemoteClock>>,
-    sent: SentLines<RemoteCommand>,
+    /// The commands that the node has yet to acknowledge, oldest first.
+    sent: VecDeque<RemoteCommand>,
     /// The commands of this process that are running, by the node's numbers.
     running: HashMap<CommandId, RemoteCommand>,
     /// The peers that the latest step has queried.
@@ -55,8 +60,7 @@ impl RemoteClock {
 }
 
 impl Mirror {
-    /// `has_acks` says whether the node acknowledges each line.
-    pub(crate) fn new(session: SessionInfo, has_acks: bool) -> (Self, ObservedState) {
+    pub(crate) fn new(session: SessionInfo) -> (Self, ObservedState) {
         let start = Timestamp::default();
         let clock = Arc::new(Mutex::new(RemoteClock { event_time: start, received_at: Instant::now(), latest: start }));
         let hub_clock = Arc::clone(&clock);
@@ -72,7 +76,7 @@ impl Mirror {
             peer,
             state,
             clock,
-            sent: SentLines::new(has_acks),
+            sent: VecDeque::new(),
             running: HashMap::new(),
             step_recipients: Vec::new(),
             last_table: None,
@@ -86,15 +90,16 @@ impl Mirror {
 
     /// Registers a command that is about to be sent.
     pub(crate) fn on_sending(&mut self, command: &RemoteCommand) {
-        self.sent.push(&command.line, command.clone());
+        self.sent.push_back(command.clone());
     }
 
     pub(crate) fn on_event(&mut self, mut event: Event, at: Timestamp) {
-        self.running.extend(self.sent.on_event(&event));
-
         let mut started_put = None;
         match &mut event {
-            Event::CommandAccepted { .. } => return,
+            Event::CommandAccepted { command_id } => {
+                self.running.extend(self.sent.pop_front().map(|command| (*command_id, command)));
+                return;
+            }
             Event::Command { command_id, .. } => *command_id = self.local_id(*command_id),
             Event::CommandFinished { command_id, answer } => {
                 *command_id = self.on_command_finished(*command_id, answer);
