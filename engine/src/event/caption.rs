@@ -30,7 +30,7 @@ pub struct Caption {
     /// The markup is stored in parsed form, so that a key or value in `{verdict}` can never be mistaken for markup.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub markup: Option<Vec<Vec<CaptionSpan>>>,
-    /// The position that `text` starts with. Older recordings lack it, so use [`Self::position`].
+    /// The position that `text` starts with.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub cue: Option<CuePosition>,
 }
@@ -49,7 +49,6 @@ impl CuePosition {
         format!("{}{POSITION_SEPARATOR}{}{TEXT_SEPARATOR}", self.number, self.total)
     }
 
-    /// Reads the prefix of a caption in a recording that has no field for the position.
     fn from_prefix(text: &str) -> Option<Self> {
         let (position, _) = text.split_once(TEXT_SEPARATOR)?;
         let (number, total) = position.split_once(POSITION_SEPARATOR)?;
@@ -67,18 +66,19 @@ impl Caption {
         self.text.is_empty()
     }
 
-    pub fn position(&self) -> Option<CuePosition> {
-        self.cue.or_else(|| CuePosition::from_prefix(&self.text))
+    /// Takes the position from the text, for a recording that has no field for it.
+    pub fn fill_cue(&mut self) {
+        self.cue = self.cue.or_else(|| CuePosition::from_prefix(&self.text));
     }
 
     /// Returns the text without its position.
     pub fn body(&self) -> &str {
-        self.position().and_then(|position| self.text.strip_prefix(&position.prefix())).unwrap_or(&self.text)
+        self.cue.and_then(|position| self.text.strip_prefix(&position.prefix())).unwrap_or(&self.text)
     }
 
     /// Returns whether two captions belong to the same cue. Captions without a position are compared by their text.
     pub fn is_same_cue(&self, other: &Self) -> bool {
-        match (self.position(), other.position()) {
+        match (self.cue, other.cue) {
             (None, None) => self.text == other.text,
             (position, other_position) => position == other_position,
         }
@@ -107,8 +107,9 @@ mod tests {
         let position = CuePosition { number: 2, total: 5 };
         let old = Caption::plain("2 of 5  The caption");
         let new = Caption { cue: Some(position), ..old.clone() };
-        for caption in [old, new] {
-            assert_eq!(caption.position(), Some(position));
+        for mut caption in [old, new] {
+            caption.fill_cue();
+            assert_eq!(caption.cue, Some(position));
             assert_eq!(caption.body(), "The caption");
         }
         assert_eq!(Caption::plain("Two of five  nodes").body(), "Two of five  nodes");

@@ -493,7 +493,11 @@ mod tests {
     fn key_presses_of_presenter_are_detected() {
         let mut past = started_session();
         let command = |line: &str| Event::Command { command_id: CommandId(1), line: line.to_owned() };
-        let caption = |text: &str| Event::Caption(Caption::plain(text).into());
+        let caption = |text: &str| {
+            let mut caption = Caption::plain(text);
+            caption.fill_cue();
+            Event::Caption(caption.into())
+        };
         let started = Event::Node(query_started(QueryId(1), Kind::Get, Key::new("a"), Vec::new()));
         let events = [
             (caption("1 of 3  Where?"), false),

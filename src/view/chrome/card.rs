@@ -108,7 +108,7 @@ impl Card {
     fn new(scene: &Scene) -> Option<Self> {
         if scene.is_played_back() {
             let caption = &scene.demo.caption;
-            let progress = caption.position().map(|position| Progress { done: position.number, total: position.total });
+            let progress = caption.cue.map(|position| Progress { done: position.number, total: position.total });
             let card = Self { title: "Lecture".to_owned(), progress, text: render_caption(caption, scene.theme) };
             return (!caption.is_empty()).then_some(card);
         }

@@ -238,6 +238,9 @@ impl Decoder {
                 position_error = Some(PositionError::MissingKeyPosition);
             }
         }
+        if let Some(Event::Caption(caption)) = &mut event {
+            caption.fill_cue();
+        }
         Ok(Decoded { line: head.to_line(at, event), position_error })
     }
 }

@@ -53,7 +53,7 @@ fn encode_samples() -> Vec<(String, Option<Event>)> {
     let mut previous = None;
     let at = Timestamp::default();
     for (event, derived) in samples::sample_events() {
-        lines.push((to_text(encoder.encode(at, &event, &derived)), Some(without_messages(event.clone()))));
+        lines.push((to_text(encoder.encode(at, &event, &derived)), Some(as_read_back(event.clone()))));
         if let Some(result) = samples::result_after(&event, &derived, previous.as_ref()) {
             lines.push((to_text(encoder.encode_result(at, &result)), None));
         }
@@ -62,13 +62,18 @@ fn encode_samples() -> Vec<(String, Option<Event>)> {
     lines
 }
 
-fn without_messages(event: Event) -> Event {
+/// Returns the event that a golden line is read as.
+fn as_read_back(event: Event) -> Event {
     match event {
         Event::Notice { warning } if warning != Warning::Recorded(FREE_TEXT.to_owned()) => {
             Event::Notice { warning: Warning::Recorded("…".to_owned()) }
         }
         Event::CommandFinished { command_id, answer: CommandReply { failure: Some(_), .. } } => {
             Event::CommandFinished { command_id, answer: CommandReply::failed("…") }
+        }
+        Event::Caption(mut caption) => {
+            caption.fill_cue();
+            Event::Caption(caption)
         }
         event => event,
     }

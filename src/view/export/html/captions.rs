@@ -33,8 +33,8 @@ pub(super) fn pair(steps: &[Step]) -> Vec<(String, &Step)> {
         if previous.zip(steps.get(index + 1)).is_some_and(|(previous, next)| only_repeats(previous, step, next)) {
             continue;
         }
-        let is_same_command = step.has_running_query
-            && command_caption.is_some_and(|caption| caption.position() == step.caption.position());
+        let is_same_command =
+            step.has_running_query && command_caption.is_some_and(|caption| caption.cue == step.caption.cue);
         let moves_on = precedes_command && !step.has_chosen_figure;
         let own = if moves_on || is_same_command { String::new() } else { render(&step.caption) };
         let has_shown_command = !step.follows_command || previous.is_some_and(|previous| previous.has_chosen_figure);
@@ -123,7 +123,9 @@ mod tests {
     use super::*;
 
     fn step(text: &str) -> Step {
-        Step { caption: Caption::plain(text), ..Step::default() }
+        let mut caption = Caption::plain(text);
+        caption.fill_cue();
+        Step { caption, ..Step::default() }
     }
 
     fn after_command(step: Step) -> Step {
