@@ -160,6 +160,7 @@ struct PemFile {
 impl PemFile {
     fn read(path: &Path) -> Result<Self, String> {
         let bytes = encoding::read_small_file(path).map_err(|error| format_error(path, plain_error_message(&error)))?;
+        encoding::refuse_unmarked_utf16(&bytes).map_err(|error| format_error(path, error.to_string()))?;
         let pem = encoding::decode(&bytes).unwrap_or_default();
 
         let certificates = CertificateDer::pem_slice_iter(pem.as_bytes())

@@ -247,6 +247,15 @@ mod tests {
     }
 
     #[test]
+    fn utf16_without_its_mark_is_not_rewritten() {
+        let dir = tempfile::tempdir().expect("create a temporary folder");
+        let path = dir.path().join("history");
+        fs::write(&path, b"i\0d\0").expect("write the file");
+        open_history(&path).add("get b");
+        assert_eq!(fs::read(&path).expect("read the file"), b"i\0d\0");
+    }
+
+    #[test]
     fn file_saved_by_editor_is_read_and_extended() {
         let dir = tempfile::tempdir().expect("create a temporary folder");
         let path = dir.path().join("history");

@@ -46,7 +46,10 @@ pub fn load_or_create(path: &Path) -> Result<Keypair, Error> {
     if bytes.trim_ascii().is_empty() && path.is_file() {
         return Err(Error::Empty { path: path.to_owned() });
     }
-    formats::parse_key(&bytes).map_err(|source| Error::NotAKey { path: path.to_owned(), source })
+    formats::parse_key(&bytes).map_err(|source| match encoding::refuse_unmarked_utf16(&bytes) {
+        Ok(()) => Error::NotAKey { path: path.to_owned(), source },
+        Err(source) => Error::Read { path: path.to_owned(), source },
+    })
 }
 
 /// Generates a key, and saves it in a new file that only its owner can read.

@@ -634,6 +634,7 @@ fn load_journal(path: &Path) -> Result<Option<JournalContents>, Error> {
         Ok(Some(contents)) => Ok(Some(contents)),
         Ok(None) => Err(Error::NewerVersion(path.to_owned())),
         Err(error) if error.kind() == ErrorKind::NotFound => Ok(None),
+        Err(source) if source.kind() == ErrorKind::InvalidData => Err(Error::Io { path: path.to_owned(), source }),
         Err(source) => Err(Error::Io { path: path.parent().unwrap_or(path).to_owned(), source }),
     }
 }
@@ -762,7 +763,7 @@ impl JournalContents {
 fn read_journal(file: File) -> io::Result<Option<JournalContents>> {
     let modified = file.metadata()?.modified().unwrap_or_else(|_| time_of_day::now());
     // An editor may have saved the file in a different encoding.
-    let mut reader = BufReader::new(NormalizingReader::new(BufReader::new(file)));
+    let mut reader = BufReader::new(NormalizingReader::new(file));
     let mut contents = JournalContents::default();
     let mut length = 0;
     let mut has_newline = true;

@@ -1,14 +1,15 @@
 //! Reads text in any form that editors save.
 //!
-//! The text may be UTF-8 or UTF-16, with or without a byte order mark, and may use any line ending.
+//! The text may be UTF-8, or UTF-16 with a byte order mark, and may use any line ending.
 
 use std::{
     fs::File,
-    io::{self, BufRead, BufReader, Read},
+    io::{self, BufRead as _, BufReader, Read},
     mem,
-    ops::Range,
     path::Path,
 };
+
+use encoding_rs_io::{DecodeReaderBytes, DecodeReaderBytesBuilder};
 
 use crate::format::describe_io_error;
 
@@ -18,43 +19,29 @@ pub const UTF8_BOM: &[u8] = "\u{feff}".as_bytes();
 pub const MAX_LINE_BYTES: usize = 1024 * 1024;
 
 const BOM: char = '\u{feff}';
-/// The byte that replaces invalid UTF-16. It never occurs in UTF-8, so the line is rejected instead of altered.
-const INVALID_UTF8_BYTE: u8 = 0xff;
-/// The UTF-16 code units that start a surrogate pair.
-const HIGH_SURROGATES: Range<u16> = 0xd800..0xdc00;
 
-#[derive(Clone, Copy, PartialEq, Eq)]
-enum ByteOrder {
-    LittleEndian,
-    BigEndian,
-}
-
-#[derive(Clone, Copy, PartialEq, Eq)]
-enum Encoding {
-    Utf8,
-    Utf16(ByteOrder),
-}
-
-impl Encoding {
-    /// Detects the encoding from the first bytes of a text.
-    ///
-    /// Text contains no NUL characters, so a zero in every other byte indicates UTF-16 even without a byte order mark.
-    fn detect(prefix: &[u8]) -> Self {
-        match prefix {
-            [0xff, 0xfe, ..] | [1..=255, 0, 1..=255, 0, ..] => Self::Utf16(ByteOrder::LittleEndian),
-            [0xfe, 0xff, ..] | [0, 1..=255, 0, 1..=255, ..] => Self::Utf16(ByteOrder::BigEndian),
-            _ => Self::Utf8,
-        }
+/// Fails if the NUL bytes in `prefix` show that a text is UTF-16 without a byte order mark.
+///
+/// # Errors
+/// The error says how to save the file.
+pub fn refuse_unmarked_utf16(prefix: &[u8]) -> io::Result<()> {
+    if matches!(prefix, [1..=127, 0, 1..=127, ..] | [0, 1..=127, 0, ..]) {
+        return Err(io::Error::new(
+            io::ErrorKind::InvalidData,
+            "UTF-16 without a byte order mark; save the file as UTF-8",
+        ));
     }
+    Ok(())
 }
 
 /// Returns `true` if text that starts with `prefix` can be read without a [`NormalizingReader`].
 ///
-/// That is the case if it is UTF-8 and its first line does not end in a lone CR.
+/// That is the case if it is not UTF-16, and its first line does not end in a lone CR.
 pub fn is_normalized(prefix: &[u8]) -> bool {
+    let is_utf16 = matches!(prefix, [0xff, 0xfe, ..] | [0xfe, 0xff, ..]) || refuse_unmarked_utf16(prefix).is_err();
     let line_end = prefix.iter().position(|byte| matches!(byte, b'\r' | b'\n'));
     let has_lone_cr = line_end.is_some_and(|index| matches!(prefix[index..], [b'\r', next, ..] if next != b'\n'));
-    Encoding::detect(prefix) == Encoding::Utf8 && !has_lone_cr
+    !is_utf16 && !has_lone_cr
 }
 
 /// Reads a key, a certificate or a configuration file into memory.
@@ -84,122 +71,44 @@ pub fn read_limited(file: &File, max_bytes: u64) -> io::Result<Vec<u8>> {
 ///
 /// Returns `None` if the bytes are not valid text.
 pub fn decode(bytes: &[u8]) -> Option<String> {
-    let text = io::read_to_string(NormalizingReader::new(bytes)).ok()?;
-    Some(text.trim_start_matches(BOM).to_owned())
+    refuse_unmarked_utf16(bytes).ok()?;
+    let (text, _, has_errors) = encoding_rs::UTF_8.decode(bytes);
+    (!has_errors).then(|| text.trim_start_matches(BOM).replace("\r\n", "\n").replace('\r', "\n"))
 }
 
-/// A reader that converts text to UTF-8 with LF line endings. Byte order marks are preserved.
+/// A reader that converts text to UTF-8 with LF line endings. Its first read waits for three bytes.
 pub struct NormalizingReader<R> {
-    inner: R,
-    /// The encoding of the input, which is detected on the first read.
-    encoding: Option<Encoding>,
-    line_endings: LineEndingConverter,
-    /// The bytes of a UTF-16 character that has not been read completely.
-    incomplete_char: Vec<u8>,
-    output: Vec<u8>,
-    /// The number of bytes of `output` that have already been returned.
-    output_position: usize,
+    decoder: DecodeReaderBytes<R, Vec<u8>>,
+    /// The last byte from the decoder. After a CR, an LF belongs to the same line ending.
+    previous: Option<u8>,
 }
 
-impl<R: BufRead> NormalizingReader<R> {
+impl<R: Read> NormalizingReader<R> {
     pub fn new(inner: R) -> Self {
-        Self {
-            inner,
-            encoding: None,
-            line_endings: LineEndingConverter::default(),
-            incomplete_char: Vec::new(),
-            output: Vec::new(),
-            output_position: 0,
-        }
-    }
-
-    /// Replaces the output with the conversion of the next chunk of input. Returns `false` at the end of the input.
-    fn refill(&mut self) -> io::Result<bool> {
-        self.output.clear();
-        self.output_position = 0;
-
-        let chunk = self.inner.fill_buf()?;
-        if chunk.is_empty() {
-            if self.incomplete_char.is_empty() {
-                return Ok(false);
-            }
-            // The input ends in the middle of a character.
-            self.incomplete_char.clear();
-            self.output.push(INVALID_UTF8_BYTE);
-            return Ok(true);
-        }
-
-        match *self.encoding.get_or_insert_with(|| Encoding::detect(chunk)) {
-            Encoding::Utf8 => self.line_endings.convert(chunk, &mut self.output),
-            Encoding::Utf16(byte_order) => {
-                self.incomplete_char.extend_from_slice(chunk);
-                let utf8 = drain_utf16(&mut self.incomplete_char, byte_order);
-                self.line_endings.convert(&utf8, &mut self.output);
-            }
-        }
-
-        let chunk_len = chunk.len();
-        self.inner.consume(chunk_len);
-        Ok(true)
+        // Invalid UTF-8 passes through, so that its line is rejected instead of altered.
+        Self { decoder: DecodeReaderBytesBuilder::new().utf8_passthru(true).build(inner), previous: None }
     }
 }
 
-impl<R: BufRead> Read for NormalizingReader<R> {
+impl<R: Read> Read for NormalizingReader<R> {
     fn read(&mut self, buf: &mut [u8]) -> io::Result<usize> {
-        while self.output_position == self.output.len() {
-            if !self.refill()? {
-                return Ok(0);
+        loop {
+            let count = self.decoder.read(buf)?;
+            if self.previous.is_none() {
+                refuse_unmarked_utf16(&buf[..count])?;
             }
-        }
 
-        let bytes_read = (&self.output[self.output_position..]).read(buf)?;
-        self.output_position += bytes_read;
-        Ok(bytes_read)
-    }
-}
-
-/// Removes all complete characters from a buffer of UTF-16 bytes, and returns them as UTF-8.
-fn drain_utf16(bytes: &mut Vec<u8>, byte_order: ByteOrder) -> Vec<u8> {
-    let to_code_unit = match byte_order {
-        ByteOrder::LittleEndian => u16::from_le_bytes,
-        ByteOrder::BigEndian => u16::from_be_bytes,
-    };
-    let (pairs, _) = bytes.as_chunks();
-    let mut code_units: Vec<u16> = pairs.iter().copied().map(to_code_unit).collect();
-
-    // The first half of a surrogate pair stays in the buffer until the second half arrives.
-    code_units.pop_if(|last| HIGH_SURROGATES.contains(last));
-    bytes.drain(..2 * code_units.len());
-
-    let mut utf8 = Vec::with_capacity(code_units.len());
-    for decoded in char::decode_utf16(code_units) {
-        match decoded {
-            Ok(character) => utf8.extend_from_slice(character.encode_utf8(&mut [0; 4]).as_bytes()),
-            Err(_) => utf8.push(INVALID_UTF8_BYTE),
-        }
-    }
-    utf8
-}
-
-/// Converts CR and CRLF to LF, even if a CRLF is split across two chunks.
-#[derive(Default)]
-struct LineEndingConverter {
-    /// Whether the last byte was a CR. If so, a following LF belongs to the same line ending.
-    is_after_cr: bool,
-}
-
-impl LineEndingConverter {
-    fn convert(&mut self, input: &[u8], output: &mut Vec<u8>) {
-        for (index, mut segment) in input.split(|&byte| byte == b'\r').enumerate() {
-            if index > 0 {
-                output.push(b'\n');
-                self.is_after_cr = true;
+            let mut kept = 0;
+            for index in 0..count {
+                let byte = buf[index];
+                if (self.previous.replace(byte), byte) != (Some(b'\r'), b'\n') {
+                    buf[kept] = if byte == b'\r' { b'\n' } else { byte };
+                    kept += 1;
+                }
             }
-            if self.is_after_cr && !segment.is_empty() {
-                segment = segment.strip_prefix(b"\n").unwrap_or(segment);
-                self.is_after_cr = false;
+            if kept > 0 || count == 0 {
+                return Ok(kept);
             }
-            output.extend_from_slice(segment);
         }
     }
 }
@@ -219,7 +128,7 @@ pub enum LineError {
 ///
 /// Line endings are removed, and so are byte order marks, which concatenated files can have at the start of any line.
 pub struct Lines<R> {
-    reader: BufReader<NormalizingReader<R>>,
+    reader: BufReader<R>,
     /// The number of the last line that was read.
     line_number: usize,
     /// Whether the last line was too long, so that its remainder still has to be skipped.
@@ -228,24 +137,20 @@ pub struct Lines<R> {
     is_file: bool,
 }
 
-impl Lines<BufReader<File>> {
+impl Lines<NormalizingReader<File>> {
     /// Opens a file for reading line by line.
     ///
     /// # Errors
     /// Returns an error if the file cannot be opened.
     pub fn open(path: &Path) -> Result<Self, LineError> {
-        Ok(Self { is_file: path.is_file(), ..Self::new(BufReader::new(File::open(path)?)) })
+        Ok(Self { is_file: path.is_file(), ..Self::new(NormalizingReader::new(File::open(path)?)) })
     }
 }
 
-impl<R: BufRead> Lines<R> {
+impl<R: Read> Lines<R> {
+    /// Reads UTF-8 text whose lines end in LF.
     pub fn new(inner: R) -> Self {
-        Self {
-            reader: BufReader::new(NormalizingReader::new(inner)),
-            line_number: 0,
-            is_in_long_line: false,
-            is_file: false,
-        }
+        Self { reader: BufReader::new(inner), line_number: 0, is_in_long_line: false, is_file: false }
     }
 
     fn read_line(&mut self) -> Result<Option<(usize, String)>, LineError> {
@@ -273,7 +178,7 @@ impl<R: BufRead> Lines<R> {
     }
 }
 
-impl<R: BufRead> Iterator for Lines<R> {
+impl<R: Read> Iterator for Lines<R> {
     type Item = Result<(usize, String), LineError>;
 
     fn next(&mut self) -> Option<Self::Item> {
@@ -306,12 +211,10 @@ mod tests {
     fn all_encodings(text: &str) -> Vec<Vec<u8>> {
         let mut forms = Vec::new();
         for newline in ["\n", "\r\n", "\r"] {
-            for bom in ["", "\u{feff}"] {
-                let text = format!("{bom}{}", text.replace('\n', newline));
-                forms.push(encode_utf16(&text, u16::to_le_bytes));
-                forms.push(encode_utf16(&text, u16::to_be_bytes));
-                forms.push(text.into_bytes());
-            }
+            let text = text.replace('\n', newline);
+            let marked = format!("{BOM}{text}");
+            forms.extend([u16::to_le_bytes, u16::to_be_bytes].map(|to_bytes| encode_utf16(&marked, to_bytes)));
+            forms.extend([marked.into_bytes(), text.into_bytes()]);
         }
         forms
     }
@@ -321,8 +224,8 @@ mod tests {
         let text = "put grün 👋🏽\n\nget a\n";
         for bytes in all_encodings(text) {
             assert_eq!(decode(&bytes).as_deref(), Some(text), "{bytes:?}");
-            for size in [4, 5, 7, 4096] {
-                let reader = BufReader::with_capacity(size, ChunkedReader { bytes: &bytes, chunk_size: size });
+            for size in [1, 5, 7, 4096] {
+                let reader = NormalizingReader::new(ChunkedReader { bytes: &bytes, chunk_size: size });
                 let lines: Vec<_> = Lines::new(reader).map(|line| line.expect("is text")).collect();
                 let expected =
                     [(1, "put grün 👋🏽"), (2, ""), (3, "get a")].map(|(number, line)| (number, line.to_owned()));
@@ -332,11 +235,19 @@ mod tests {
     }
 
     #[test]
-    fn invalid_characters_are_rejected() {
-        for bytes in [&b"gr\xfcn"[..], b"\xff\xfea\0\0\xd8a\0", b"\xff\xfea\0b", b"\xff\xfea\0\0\xd8"] {
+    fn invalid_utf8_is_rejected() {
+        for bytes in [&b"gr\xfcn"[..], b"\xef\xbb\xbfgr\xfcn"] {
             assert_eq!(decode(bytes), None, "{bytes:?}");
-            let first = Lines::new(bytes).next();
+            let first = Lines::new(NormalizingReader::new(bytes)).next();
             assert!(matches!(first, Some(Err(LineError::NotUtf8 { line: 1, .. }))), "{bytes:?}: {first:?}");
+        }
+    }
+
+    #[test]
+    fn utf16_without_its_mark_is_refused_with_advice() {
+        for to_bytes in [u16::to_le_bytes, u16::to_be_bytes] {
+            let error = io::read_to_string(NormalizingReader::new(&encode_utf16("get a", to_bytes)[..]));
+            assert!(error.is_err_and(|error| error.to_string().ends_with("save the file as UTF-8")));
         }
     }
 
@@ -353,7 +264,7 @@ mod tests {
 
     #[test]
     fn endless_line_is_rejected_without_reading_all_of_it() {
-        let mut lines = Lines::new(BufReader::new(io::repeat(b'x')));
+        let mut lines = Lines::new(io::repeat(b'x'));
         assert!(matches!(lines.next(), Some(Err(LineError::TooLong(1)))));
     }
 

@@ -458,11 +458,7 @@ fn parse_colors(table: &ColorTable) -> Result<Colors, SpanError> {
 /// Reads a text file. The error is the reason why it cannot be read.
 fn read_text(path: &Path) -> Result<String, String> {
     let bytes = encoding::read_small_file(path).map_err(|error| plain_error_message(&error))?;
-    match encoding::decode(&bytes) {
-        Some(text) => Ok(text),
-        None if bytes.contains(&0) => Err("not a text file".to_owned()),
-        None => Err("not UTF-8 text; save the file as UTF-8".to_owned()),
-    }
+    encoding::decode(&bytes).ok_or_else(|| "not UTF-8 text; save the file as UTF-8".to_owned())
 }
 
 /// Resolves the paths in a section against `base_dir`, so that they do not depend on where the program is started.

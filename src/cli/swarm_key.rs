@@ -53,6 +53,7 @@ pub(super) fn is_pasted_in_args(args: &[OsString]) -> bool {
 /// Reads a file in the format of Kubo's `swarm.key`. The error never quotes the file.
 pub(super) fn load(path: &Path) -> Result<SwarmKey, String> {
     let bytes = encoding::read_small_file(path).map_err(|error| plain_error_message(&error))?;
+    encoding::refuse_unmarked_utf16(&bytes).map_err(|error| error.to_string())?;
 
     // Decoding lossily lets a file with a binary key fail at its second line, which names the supported encodings.
     let text = encoding::decode(&bytes).unwrap_or_else(|| String::from_utf8_lossy(&bytes).into_owned());

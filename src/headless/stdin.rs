@@ -1,7 +1,7 @@
 //! Reads commands from standard input, for `run -` or in place of the explorer.
 
 use std::{
-    io::{self, IsTerminal as _},
+    io::{self, IsTerminal as _, Read},
     thread,
     time::Duration,
 };
@@ -11,7 +11,7 @@ use tokio::sync::mpsc;
 use crate::{stderr::print_message, terminal::NoTerminal};
 use kadscope_engine::{
     command::has_command,
-    encoding::{LineError, Lines},
+    encoding::{LineError, Lines, NormalizingReader},
 };
 
 /// mDNS finds a running node within a second or, behind a firewall, within three.
@@ -55,7 +55,9 @@ pub(super) fn spawn_stdin_reader(filter: fn(&str) -> bool) -> io::Result<StdinLi
     let is_terminal = io::stdin().is_terminal();
 
     thread::Builder::new().name("input".to_owned()).spawn(move || {
-        for line in Lines::new(io::stdin().lock()) {
+        let stdin = io::stdin().lock();
+        let input: Box<dyn Read> = if is_terminal { Box::new(stdin) } else { Box::new(NormalizingReader::new(stdin)) };
+        for line in Lines::new(input) {
             let line = match line {
                 Ok((_, line)) if filter(&line) => Ok(line.trim_end().to_owned()),
                 Ok(_) => continue,

@@ -1,7 +1,7 @@
 //! The socket through which viewers attach to the node. Each viewer receives the event log, and sends commands as text.
 
 use std::{
-    io::{self, BufReader, ErrorKind, Write},
+    io::{self, ErrorKind, Write},
     net::Shutdown,
     path::PathBuf,
     thread,
@@ -113,7 +113,7 @@ impl Drop for ClosingWriter {
 fn read_commands(connection: &ViewerStream, handle: ViewerHandle, events: &mpsc::Sender<ViewerEvent>) {
     let mut viewer = None;
 
-    for (index, line) in Lines::new(BufReader::new(connection)).enumerate() {
+    for (index, line) in Lines::new(connection).enumerate() {
         let event = match line {
             Ok((_, line)) => match line.trim() {
                 "" if index == 0 => {

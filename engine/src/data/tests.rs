@@ -119,6 +119,16 @@ fn damaged_journal_is_backed_up_and_valid_lines_are_restored() {
 }
 
 #[test]
+fn journal_in_utf16_without_its_mark_is_refused_and_stays() {
+    let dir = tempfile::tempdir().expect("a temporary directory");
+    let path = dir.path().join(JOURNAL_FILE);
+    let bytes: Vec<u8> = r#"{"event":"data","version":1}"#.encode_utf16().flat_map(u16::to_le_bytes).collect();
+    fs::write(&path, &bytes).expect("the file is writable");
+    assert!(try_open(dir.path()).is_err_and(|error| error.to_string().ends_with("save the file as UTF-8")));
+    assert_eq!(fs::read(&path).expect("the file exists"), bytes);
+}
+
+#[test]
 fn file_saved_by_an_editor_is_read() {
     let dir = tempfile::tempdir().expect("a temporary directory");
     drop(open(dir.path()));

@@ -487,7 +487,7 @@ fn recording_plays_with_any_encoding_and_line_ending() {
         format!("{}\u{feff}{}{}", notice_line(1), notice_line(2), notice_line(3)).into_bytes(),
         to_utf16(&with_bom, u16::to_le_bytes), // Windows PowerShell writes this when it redirects `run --json`.
         to_utf16(&with_bom, u16::to_be_bytes),
-        to_utf16(&plain.replace('\n', "\r\n"), u16::to_le_bytes),
+        to_utf16(&with_bom.replace('\n', "\r\n"), u16::to_le_bytes),
     ] {
         for content in [&bytes, &gzip(&bytes)] {
             fs::write(&path, content).expect("failed to write file");
