@@ -10,6 +10,7 @@ use libp2p::{
     request_response::{self, OutboundFailure, ProtocolSupport},
 };
 use prost::Message as _;
+use unsigned_varint::{aio, io::ReadError};
 
 use super::{
     exchanges::{self, Exchanges},
@@ -212,24 +213,13 @@ impl request_response::Codec for Codec {
 
 /// Reads a message with its length prefix. Fails if it has more than `max_size` bytes.
 pub(super) async fn read_message(io: &mut (impl AsyncRead + Unpin), max_size: usize) -> io::Result<Vec<u8>> {
-    let mut bytes = vec![0; read_length_prefix(io, max_size).await?];
+    let mut bytes = match aio::read_usize(&mut *io).await {
+        Ok(length) if length <= max_size => vec![0; length],
+        Err(ReadError::Io(error)) => return Err(error),
+        _ => return Err(io::Error::new(io::ErrorKind::InvalidData, Failure::WrongMessage.to_string())),
+    };
     io.read_exact(&mut bytes).await?;
     Ok(bytes)
-}
-
-/// Reads the varint that precedes a message. Fails if it is longer than four bytes or exceeds `max_size`.
-async fn read_length_prefix(io: &mut (impl AsyncRead + Unpin), max_size: usize) -> io::Result<usize> {
-    let mut length = 0_usize;
-    let mut byte = [0_u8];
-    for index in 0..4 {
-        io.read_exact(&mut byte).await?;
-        length |= usize::from(byte[0] & 0x7f) << (7 * index);
-        let is_last = byte[0] < 0x80;
-        if is_last && length <= max_size {
-            return Ok(length);
-        }
-    }
-    Err(io::Error::new(io::ErrorKind::InvalidData, Failure::WrongMessage.to_string()))
 }
 
 /// Decodes `bytes` as a response, both with and without a length prefix.
