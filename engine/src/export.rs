@@ -5,12 +5,12 @@ mod save;
 
 pub use save::{DocumentRenderer, Renderers};
 
-use std::{fmt::Write as _, path::Path, time::Duration};
+use std::{path::Path, time::Duration};
 
 use serde_json::{Value, json};
 
 use crate::{
-    dht::{Direction, Failure, Key, PeerId, Reply, RpcKind, Timestamp, is_unsafe_char},
+    dht::{Direction, Failure, Key, PeerId, Reply, RpcKind, Timestamp},
     recording::line::VERSION,
     state::{
         DemoNetwork, FoundValue, Lookup, Peer, Query, RequestLog, State, queries::lookup::LookupPeer,
@@ -66,12 +66,13 @@ fn format_json(state: &State, demo: &DemoNetwork, now: Timestamp, recent_events:
         document["lines"] = recent_events.lines().filter_map(|line| serde_json::from_str::<Value>(line).ok()).collect();
     }
 
-    let mut json = format!("{document:#}");
-    if json.contains(is_unsafe_char) {
-        json = escape_for_terminal(&json);
+    let mut json = Vec::new();
+    for line in format!("{document:#}").lines() {
+        // Writing to a `Vec` cannot fail.
+        let _ = kadscope_tap::write_escaped(&mut json, line);
+        json.push(b'\n');
     }
-    json.push('\n');
-    json
+    String::from_utf8_lossy(&json).into_owned()
 }
 
 fn state_json(state: &State, demo: &DemoNetwork, now: Timestamp) -> Value {
@@ -152,23 +153,6 @@ fn state_json(state: &State, demo: &DemoNetwork, now: Timestamp) -> Value {
             "claimed_name": guest.name,
         })).collect::<Vec<Value>>(),
     })
-}
-
-/// Escapes the characters that would move, hide or reorder text in a terminal.
-///
-/// Line breaks are left alone. They are the only such characters that can occur outside of JSON strings.
-fn escape_for_terminal(json: &str) -> String {
-    let mut escaped = String::with_capacity(json.len());
-    for c in json.chars() {
-        if is_unsafe_char(c) && c != '\n' {
-            for code_unit in c.encode_utf16(&mut [0; 2]) {
-                let _ = write!(escaped, "\\u{code_unit:04x}");
-            }
-        } else {
-            escaped.push(c);
-        }
-    }
-    escaped
 }
 
 fn peer_json(peer: &Peer, state: &State, demo: &DemoNetwork) -> Value {

@@ -9,7 +9,7 @@ mod similar;
 mod text;
 mod time;
 
-pub use bits::format_bits;
+pub use bits::{format_bits, is_bit_set};
 pub use counts::{count_to_f64, format_bytes, format_omitted, format_peer_count, inflect, list_names, pluralize};
 pub use message::Message;
 pub use routing_table::describe_routing_change;

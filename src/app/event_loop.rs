@@ -10,7 +10,7 @@ use tokio::{
     select,
     sync::{mpsc, watch},
     task::JoinHandle,
-    time::{Instant, Interval, MissedTickBehavior, interval, sleep_until},
+    time::{Instant, sleep_until},
 };
 
 use super::{Backend, Settings, display::DisplayState, exit::OpenCommands, transfers};
@@ -31,6 +31,7 @@ use kadscope_engine::{
     command::{Command, NodeCommand, ScriptCommand, SessionCommand},
     event::{self, Caption, CommandReply},
     export::{self, Renderers},
+    node::delaying_interval,
     remote::RemoteNode,
     replay::PlaybackState,
     session::{CommandTicket, ObservedState, value_files},
@@ -94,8 +95,8 @@ pub async fn run(
     };
 
     let mut shutdown = pin!(shutdown);
-    let mut frames = delayed_interval(MIN_FRAME_INTERVAL);
-    let mut ticks = delayed_interval(TICK_INTERVAL);
+    let mut frames = delaying_interval(MIN_FRAME_INTERVAL);
+    let mut ticks = delaying_interval(TICK_INTERVAL);
     let mut last_frame = Instant::now();
     loop {
         let redraw_interval = if app.display.is_animated() { SPINNER_REDRAW_INTERVAL } else { IDLE_REDRAW_INTERVAL };
@@ -439,13 +440,6 @@ pub(super) fn run_session_command(
     if !ui.is_live() || ui.is_presenting() {
         display.apply(ui, AppAction::SetStatus(reply.map(StatusMessage::from)));
     }
-}
-
-/// Returns a timer that does not catch up on missed ticks.
-fn delayed_interval(period: Duration) -> Interval {
-    let mut timer = interval(period);
-    timer.set_missed_tick_behavior(MissedTickBehavior::Delay);
-    timer
 }
 
 /// Returns the playback state once it changes, or never if no recording is being played.

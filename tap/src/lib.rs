@@ -46,7 +46,7 @@ pub use self::{
         way::Way,
     },
     output::{
-        line::{LineBuffer, VERSION},
+        line::{LineBuffer, VERSION, write_escaped},
         socket::{Socket, ViewerStream},
     },
     reader::{

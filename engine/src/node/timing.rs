@@ -24,7 +24,7 @@ pub(super) async fn sleep_until_some(deadline: Option<Instant>) {
 }
 
 /// Returns a timer that does not catch up on missed ticks.
-pub(super) fn delaying_interval(period: Duration) -> Interval {
+pub fn delaying_interval(period: Duration) -> Interval {
     let mut timer = interval(period);
     timer.set_missed_tick_behavior(MissedTickBehavior::Delay);
     timer

@@ -5,8 +5,11 @@ use std::ops::Range;
 use ratatui::text::Span;
 
 use crate::view::Theme;
-use kadscope_engine::dht::{IdSpace, Position};
 pub(crate) use kadscope_engine::format::format_bits;
+use kadscope_engine::{
+    dht::{IdSpace, KEY_BITS, Position},
+    format::is_bit_set,
+};
 
 /// Returns the number of columns that [`format_bits`] needs for `count` bits.
 pub(crate) fn width(count: u16) -> usize {
@@ -59,14 +62,13 @@ pub(crate) fn subtree_prefix(theme: &Theme, center: &Position, cpl: u16, ids: Op
 
 /// Formats some bits of a position without grouping them.
 pub(crate) fn format_range(position: &Position, bits: Range<usize>) -> String {
-    let digit = |bit: usize| Some(if position.bytes().get(bit / 8)? & (0x80 >> (bit % 8)) == 0 { '0' } else { '1' });
-    bits.filter_map(digit).collect()
+    let bits = (0..KEY_BITS).take(bits.end).skip(bits.start);
+    bits.map(|bit| if is_bit_set(position.bytes(), bit) { '1' } else { '0' }).collect()
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
-    use kadscope_engine::dht::KEY_BITS;
 
     #[test]
     fn bits_are_grouped_by_four() {

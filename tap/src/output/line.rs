@@ -112,16 +112,23 @@ impl Formatter for TerminalSafeFormatter {
         if fragment.bytes().all(|byte| matches!(byte, b' '..=b'~')) {
             return writer.write_all(fragment.as_bytes());
         }
-
-        let needs_escape = |c: char| !c.is_ascii_graphic() && is_unsafe_char(c);
-        let mut rest = fragment;
-        while let Some((index, unsafe_char)) = rest.char_indices().find(|(_, c)| needs_escape(*c)) {
-            writer.write_all(&rest.as_bytes()[..index])?;
-            for code_unit in unsafe_char.encode_utf16(&mut [0; 2]) {
-                write!(writer, "\\u{code_unit:04x}")?;
-            }
-            rest = &rest[index + unsafe_char.len_utf8()..];
-        }
-        writer.write_all(rest.as_bytes())
+        write_escaped(writer, fragment)
     }
+}
+
+/// Writes JSON with escapes for the characters that would move, hide or reorder text on a terminal.
+///
+/// # Errors
+/// Returns the error of the writer.
+pub fn write_escaped<W: ?Sized + io::Write>(writer: &mut W, json: &str) -> io::Result<()> {
+    let needs_escape = |c: char| !c.is_ascii_graphic() && is_unsafe_char(c);
+    let mut rest = json;
+    while let Some((index, unsafe_char)) = rest.char_indices().find(|(_, c)| needs_escape(*c)) {
+        writer.write_all(&rest.as_bytes()[..index])?;
+        for code_unit in unsafe_char.encode_utf16(&mut [0; 2]) {
+            write!(writer, "\\u{code_unit:04x}")?;
+        }
+        rest = &rest[index + unsafe_char.len_utf8()..];
+    }
+    writer.write_all(rest.as_bytes())
 }

@@ -16,6 +16,7 @@ use std::{
 use crate::{
     dht::{KEY_BITS, Position},
     event::NodeIndex,
+    format::is_bit_set,
 };
 
 /// Node indices sorted by position. Clones share their data until one of them is modified.
@@ -99,7 +100,7 @@ impl PositionIndex {
     ///
     /// All nodes in `slots` must agree on the bits before `bit`.
     pub fn split(&self, slots: Range<usize>, bit: u16) -> [Range<usize>; 2] {
-        let zero_count = self.entries[slots.clone()].partition_point(|entry| !is_bit_set(&entry.position, bit));
+        let zero_count = self.entries[slots.clone()].partition_point(|entry| !is_bit_set(entry.position.bytes(), bit));
         let middle = slots.start + zero_count;
         [slots.start..middle, middle..slots.end]
     }
@@ -107,7 +108,7 @@ impl PositionIndex {
     /// Splits a subtree at `bit` into the half that is nearer to `target` and the one that is farther.
     pub fn split_toward(&self, slots: Range<usize>, bit: u16, target: &Position) -> Halves {
         let [zeros, ones] = self.split(slots, bit);
-        if is_bit_set(target, bit) {
+        if is_bit_set(target.bytes(), bit) {
             Halves { nearer: ones, farther: zeros }
         } else {
             Halves { nearer: zeros, farther: ones }
@@ -187,7 +188,7 @@ impl PositionIndex {
         let mut slots = self.all_slots();
         for bit in 0..KEY_BITS {
             let Halves { nearer: own_half, farther: sibling } = self.split_toward(slots, bit, start);
-            let is_sibling_farther = is_bit_set(start, bit) == is_bit_set(target, bit);
+            let is_sibling_farther = is_bit_set(start.bytes(), bit) == is_bit_set(target.bytes(), bit);
             if is_sibling_farther == (order == DistanceOrder::ClosestFirst) {
                 remaining.push(Subtree { slots: sibling, depth: bit + 1 });
             }
@@ -198,13 +199,6 @@ impl PositionIndex {
         }
         remaining
     }
-}
-
-/// Returns whether a bit of a position is 1. Bit 0 is the most significant one.
-fn is_bit_set(position: &Position, bit: u16) -> bool {
-    let byte = position.bytes()[usize::from(bit / 8)];
-    let mask = 0x80 >> (bit % 8);
-    byte & mask != 0
 }
 
 #[cfg(test)]

@@ -5,7 +5,10 @@ use std::{collections::BTreeSet, iter};
 
 use ratatui::{style::Style, text::Span};
 
-use kadscope_engine::dht::{Distance, IdSpace, Position};
+use kadscope_engine::{
+    dht::{Distance, IdSpace, Position},
+    format::is_bit_set,
+};
 
 const GROUP_BITS: u16 = 4;
 /// The columns of one group, with the blank that follows it.
@@ -94,7 +97,7 @@ impl Hashes {
             }
             let first = group * GROUP_BITS;
             for bit in first..(first + GROUP_BITS).min(self.id_bits) {
-                let is_set = position.bytes()[usize::from(bit / 8)] & (0x80 >> (bit % 8)) != 0;
+                let is_set = is_bit_set(position.bytes(), bit);
                 spans.push(Span::styled(if is_set { "1" } else { "0" }, style_of(bit)));
             }
         }
