@@ -147,7 +147,7 @@ impl<'a> TreeBuilder<'a> {
                 let peers: Vec<_> =
                     state.peers.filter_candidates().filter(|peer| !peer.is_temporary() && !is_left_out(peer)).collect();
                 builder.counted_peers = peers.iter().map(|peer| peer.position).collect();
-                builder.tree.gone_count = peers.iter().filter(|peer| Mark::is_peer_gone(peer)).count();
+                builder.tree.gone_count = peers.iter().filter(|peer| Mark::has_left_or_is_unreachable(peer)).count();
                 builder.count_members(peers.into_iter().map(Member::from));
             }
             Source::None => {}

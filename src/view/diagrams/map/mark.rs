@@ -6,6 +6,7 @@ use crate::view::{Theme, widgets::frame::Legend};
 use kadscope_engine::state::{
     Peer, PeerStatus,
     demo::{DemoNode, LifecycleState, NodeRole},
+    peers::PeerCondition,
 };
 
 /// A node's role or state, most important first. When a pile has no room to show every marked node, the earlier marks
@@ -77,17 +78,18 @@ impl Mark {
 
     /// Returns what this node has found to be wrong with a peer.
     pub(super) fn for_peer_fault(peer: &Peer) -> Option<Self> {
-        match peer.status {
-            PeerStatus::Connected if peer.is_foreign_server => Some(Self::OtherDht),
-            _ if peer.has_left() => Some(Self::Left),
-            _ if peer.is_silent() => Some(Self::Unresponsive),
-            PeerStatus::Unreachable => Some(Self::Unreachable),
-            PeerStatus::Connected | PeerStatus::Known => None,
+        match peer.condition() {
+            Some(PeerCondition::OtherDht) => Some(Self::OtherDht),
+            Some(PeerCondition::Left) => Some(Self::Left),
+            Some(PeerCondition::Silent) => Some(Self::Unresponsive),
+            Some(PeerCondition::Mentioned) | None => {
+                (peer.status == PeerStatus::Unreachable).then_some(Self::Unreachable)
+            }
         }
     }
 
-    /// Returns whether a peer is drawn as gone. One that is only silent is not.
-    pub(super) fn is_peer_gone(peer: &Peer) -> bool {
+    /// Unlike [`Peer::is_gone`], this leaves out a peer that is only silent.
+    pub(super) fn has_left_or_is_unreachable(peer: &Peer) -> bool {
         Self::for_peer_fault(peer).is_some_and(Self::is_gone)
     }
 

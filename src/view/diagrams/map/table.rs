@@ -103,7 +103,8 @@ fn answer(scene: &Scene, tree: &Tree) -> Answer {
     let others = if scene.knows_all_nodes() { pluralize(tree.node_count(), "other node") } else { tree.scope.clone() };
     let state = scene.state;
     let entries = state.buckets.iter().flat_map(|bucket| &bucket.entries);
-    let is_counted = |id: &PeerId| tree.gone_count == 0 || !state.peers.get(id).is_some_and(Mark::is_peer_gone);
+    let is_counted =
+        |id: &PeerId| tree.gone_count == 0 || !state.peers.get(id).is_some_and(Mark::has_left_or_is_unreachable);
     let headline = match entries.filter(|entry| is_counted(&entry.peer)).count() {
         0 if state.buckets.entry_count() == 0 => "Your routing table is empty.".to_owned(),
         0 => "Your routing table has only peers that are gone.".to_owned(),

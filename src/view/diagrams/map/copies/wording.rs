@@ -176,7 +176,7 @@ impl Copies<'_> {
         let held = self.holders().count() - usize::from(self.has_own_copy());
         let is_short =
             self.is_expected() && self.closest.iter().any(|peer| self.is_checked(peer) && !self.has_copy(peer));
-        match self.scene.state.peers.iter().filter(|peer| !Mark::is_peer_gone(peer)).count().max(held) {
+        match self.scene.state.peers.iter().filter(|peer| !Mark::has_left_or_is_unreachable(peer)).count().max(held) {
             1 => "the only known peer".to_owned(),
             2 if held == 2 => "both known peers".to_owned(),
             total if held == total => format!("all {total} known peers"),
