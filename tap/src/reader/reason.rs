@@ -16,14 +16,42 @@ use libp2p::{dns, noise, quic};
 
 use crate::{Failure, Way, plain_error_message};
 
-/// The [`dial_progress`] of a handshake whose failure the transport has explained, such as an expired certificate.
-///
-/// The peer was reached, so this outranks a refusal or a timeout. A closed connection ranks higher still, because it
-/// may be worth a retry.
-const EXPLAINED_PROGRESS: u8 = 8;
-/// The [`dial_progress`] of an attempt that has led to this machine instead of the peer's. It says nothing about the
-/// peer, so it outranks only the addresses that cannot be dialed.
-const MISDIRECTED_PROGRESS: u8 = 2;
+/// How far a dial got, from worst to best.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+enum Progress {
+    NotDialed,
+    NoUsableAddress,
+    /// The attempt has led to this machine instead of the peer's, so it says nothing about the peer.
+    Misdirected,
+    NameUnresolved,
+    NoRoute,
+    Unexplained,
+    TimedOut,
+    Refused,
+    /// The transport has explained why the handshake failed, for example with an expired certificate.
+    Explained,
+    /// This outranks an explanation, because it may be worth a retry.
+    Closed,
+    Incompatible,
+    Identified,
+}
+
+impl From<&Failure> for Progress {
+    fn from(failure: &Failure) -> Self {
+        match failure {
+            Failure::WrongIdentity(_) | Failure::Ourselves | Failure::Twin | Failure::Denied => Self::Identified,
+            Failure::NoProtocol | Failure::NotLibp2p | Failure::NoNoise => Self::Incompatible,
+            Failure::Reset | Failure::Closed | Failure::ClosedThere => Self::Closed,
+            Failure::Refused => Self::Refused,
+            Failure::TimedOut => Self::TimedOut,
+            Failure::Other(_) | Failure::OpenFiles(_) => Self::Unexplained,
+            Failure::Unreachable | Failure::NotAllowed | Failure::NoListener => Self::NoRoute,
+            Failure::NameServers => Self::NameUnresolved,
+            Failure::NoSuchName | Failure::LinkLocal => Self::NoUsableAddress,
+            _ => Self::NotDialed,
+        }
+    }
+}
 
 /// The text of quinn's idle timeout, whose type libp2p hides.
 const QUIC_TIMEOUT: &str = "timed out";
@@ -84,17 +112,16 @@ fn is_misdirected(error: &(dyn Error + 'static)) -> bool {
 /// A failed dial of one address.
 struct FailedAttempt {
     failure: Failure,
-    /// How far the dial got. See [`dial_progress`].
-    progress: u8,
+    progress: Progress,
 }
 
 impl FailedAttempt {
     /// Ranks `failure`, which is the classification of `error`.
     fn new(failure: Failure, error: &(dyn Error + 'static)) -> Self {
         let progress = match failure {
-            _ if is_misdirected(error) => MISDIRECTED_PROGRESS,
-            Failure::Other(_) if has_explanation(error) => EXPLAINED_PROGRESS,
-            _ => dial_progress(&failure),
+            _ if is_misdirected(error) => Progress::Misdirected,
+            Failure::Other(_) if has_explanation(error) => Progress::Explained,
+            _ => Progress::from(&failure),
         };
         Self { failure, progress }
     }
@@ -102,7 +129,7 @@ impl FailedAttempt {
 
 impl From<Failure> for FailedAttempt {
     fn from(failure: Failure) -> Self {
-        Self { progress: dial_progress(&failure), failure }
+        Self { progress: Progress::from(&failure), failure }
     }
 }
 
@@ -134,22 +161,6 @@ fn most_informative(attempts: impl Iterator<Item = FailedAttempt>) -> Failure {
         Some(attempt) => attempt.failure,
         None if unsupported_ways.is_empty() => Failure::NoAddress,
         None => Failure::NoTransport(unsupported_ways.into_iter().collect()),
-    }
-}
-
-/// Ranks how far a dial got. The rank is highest if a peer responded, and lowest if there was nothing to dial.
-fn dial_progress(failure: &Failure) -> u8 {
-    match failure {
-        Failure::WrongIdentity(_) | Failure::Ourselves | Failure::Twin | Failure::Denied => 11,
-        Failure::NoProtocol | Failure::NotLibp2p | Failure::NoNoise => 10,
-        Failure::Reset | Failure::Closed | Failure::ClosedThere => 9,
-        Failure::Refused => 7,
-        Failure::TimedOut => 6,
-        Failure::Other(_) | Failure::OpenFiles(_) => 5,
-        Failure::Unreachable | Failure::NotAllowed | Failure::NoListener => 4,
-        Failure::NameServers => 3,
-        Failure::NoSuchName | Failure::LinkLocal => 1,
-        _ => 0,
     }
 }
 
@@ -205,16 +216,14 @@ fn from_transport_error(address: &Multiaddr, error: &TransportError<io::Error>) 
         TransportError::Other(error) => error,
     };
 
-    let failure = match from_error_chain(error) {
+    let classified = error_chain(error).find_map(classify).or_else(|| classify_dns_text(&error.to_string()));
+    let failure = match classified.unwrap_or_else(|| from_error_chain(error)) {
         // The peer hung up during the handshake.
         Failure::Reset | Failure::Closed => Failure::ClosedThere,
         // The peer supports none of this node's handshake protocols.
         Failure::NoProtocol => Failure::NoNoise,
         Failure::Other(_) if io_error_kinds(error).any(|kind| kind == io::ErrorKind::InvalidData) => Failure::NotLibp2p,
-        failure @ Failure::Other(_) if !is_link_local(address) => classify_dns_text(error).unwrap_or(failure),
-        failure if is_link_local(address) && dial_progress(&failure) <= dial_progress(&Failure::TimedOut) => {
-            Failure::LinkLocal
-        }
+        failure if is_link_local(address) && Progress::from(&failure) <= Progress::TimedOut => Failure::LinkLocal,
         failure => failure,
     };
     FailedAttempt::new(failure, error)
@@ -303,17 +312,19 @@ fn classify_text(message: &str) -> Option<Failure> {
     }
 }
 
-/// Classifies the errors of `SwarmBuilder::with_dns`, whose type is hidden too. Their text lists one cause per line, and
-/// each of them must be recognized.
-fn classify_dns_text(error: &io::Error) -> Option<Failure> {
-    let message = error.to_string();
-    let causes = message.trim_start_matches("Multiple dial errors occurred:\n").lines();
-    let failures = causes.map(|cause| match cause.split_once("Unsupported resolved address: ") {
+/// Classifies the errors of `SwarmBuilder::with_dns`, whose type is hidden too. Their text has a line for each address.
+fn classify_dns_text(message: &str) -> Option<Failure> {
+    const NO_SUCH_NAME: [&str; 3] = ["no records found", "No Matching Records Found", "Too many DNS lookups"];
+    const NO_ANSWER: [&str; 3] = ["request timed out", "no connections available", "error response: "];
+
+    let failures = message.lines().filter_map(|cause| match cause.split_once("Unsupported resolved address: ") {
         Some((_, address)) => Some(unsupported_address(&address.parse().ok()?)),
-        None => cause.contains("no records found").then_some(Failure::NoSuchName),
+        None if NO_SUCH_NAME.iter().any(|text| cause.contains(text)) => Some(Failure::NoSuchName),
+        None if NO_ANSWER.iter().any(|text| cause.contains(text)) => Some(Failure::NameServers),
+        None => classify_text(cause).or_else(|| Some(Failure::Other(cause.strip_prefix(" - ")?.to_owned()))),
     });
-    let failures: Vec<Failure> = failures.collect::<Option<_>>()?;
-    (!failures.is_empty()).then(|| most_informative(failures.into_iter().map(FailedAttempt::from)))
+    let best = most_informative(failures.map(FailedAttempt::from));
+    (!matches!(best, Failure::NoAddress | Failure::Other(_))).then_some(best)
 }
 
 fn classify_io(error: &io::Error) -> Option<Failure> {
@@ -641,5 +652,22 @@ mod tests {
     #[test]
     fn host_that_is_down_is_unreachable() {
         assert_eq!(classify_io(&rustix::io::Errno::HOSTDOWN.into()), Some(Failure::Unreachable));
+    }
+
+    #[test]
+    fn hidden_dns_errors_are_classified_by_the_address_that_got_furthest() {
+        let os_error = |kind| (1..20_000).map(io::Error::from_raw_os_error).find(|error| error.kind() == kind);
+        let [unreachable, refused] = [io::ErrorKind::HostUnreachable, io::ErrorKind::ConnectionRefused]
+            .map(|kind| os_error(kind).expect("the system has this error"));
+        for (causes, expected) in [
+            ("No Matching Records Found", Failure::NoSuchName),
+            ("Too many DNS lookups", Failure::NoSuchName),
+            ("request timed out", Failure::NameServers),
+            (&format!("{unreachable}\n - {refused}"), Failure::Refused),
+        ] {
+            let error = io::Error::other(format!("Multiple dial errors occurred:\n - {causes}"));
+            let attempt = from_transport_error(&Multiaddr::empty(), &TransportError::Other(error));
+            assert_eq!(attempt.failure, expected, "{causes}");
+        }
     }
 }

@@ -15,7 +15,7 @@ use crate::{
 /// stays valid for several more minutes.
 const MAX_ANNOUNCEMENT_AGE: Duration = Duration::from_secs(2 * MDNS_QUERY_INTERVALS.end.as_secs() + 10);
 /// A dial that fails this soon after a peer has announced a new address may have gone to the old one.
-const MAX_DIAL_DURATION: Duration = Duration::from_secs(20);
+const NEW_ADDRESS_GRACE: Duration = Duration::from_secs(20);
 
 /// The peers that seem to be behind a firewall. The `Display` implementation explains the problem and its remedy.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -63,7 +63,7 @@ fn is_blocked(peer: &Peer, announcement: &ReceivedAnnouncement) -> bool {
     // Connections to a laptop that has just gone to sleep time out, too. A peer that was connected before therefore
     // counts only if it has announced itself since it was lost.
     let is_running = peer.lost_at.is_some_and(|lost| announcement.received_at > lost);
-    let has_tried_latest_address = peer.failed_at > peer.new_address_at.map(|at| at.after(MAX_DIAL_DURATION));
+    let has_tried_latest_address = peer.failed_at > peer.new_address_at.map(|at| at.after(NEW_ADDRESS_GRACE));
     let is_evidence = peer.connected_at.is_none() || (is_running && has_tried_latest_address);
     times_out && is_evidence && !peer.is_mdns_expired
 }
