@@ -1,12 +1,12 @@
 //! Warnings from a node, the demo network or a recording, with their codes and messages.
 
-use std::time::Duration;
+use std::{borrow::Cow, time::Duration};
 
 use libp2p::{Multiaddr, PeerId, multiaddr::Protocol};
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
 use crate::{
-    dht::{AddressScope, Failure, Key, name::display_key, peer_id_from_address, short_id, strip_peer_id},
+    dht::{AddressScope, Failure, Key, field, name::display_key, peer_id_from_address, short_id, strip_peer_id},
     event::{DataWarning, reachability_advice},
     format::{format_long_duration, inflect, list_names, pluralize},
 };
@@ -276,7 +276,7 @@ pub const CONNECTION_LIMIT_HINT: &str = ". The peer may limit connections per IP
 const LOCAL_NETWORK_HINT: &str = ". On macOS 15 and later, check that your terminal is allowed under \
      System Settings > Privacy & Security > Local Network";
 
-/// Recordings depend on this text, through [`Warning::unreached_address`].
+/// Older recordings have the address only after this text.
 const PEER_NOT_REACHED: &str = "cannot connect to bootstrap peer ";
 
 /// A node's log also lists its loopback address, which people copy to other machines.
@@ -345,12 +345,8 @@ fn describe_viewer_pause(process_id: Option<i32>, is_gone: bool) -> String {
 }
 
 impl Warning {
-    /// Returns the address of a [`Self::PeerNotReached`]. It comes from the text, which is all that a viewer has.
-    pub fn unreached_address(&self) -> Option<String> {
-        let text = self.to_string();
-        let (address, _) = text.strip_prefix(PEER_NOT_REACHED)?.split_once(": ")?;
-        Some(address.to_owned())
-    }
+    /// The warnings that explain, for as long as a node runs, why it finds no peers.
+    pub const LASTING: [Self; 2] = [Self::InWsl, Self::MaybeIsolated];
 
     /// Returns the code that identifies this warning in recordings. Codes are stable across versions.
     pub fn code(&self) -> &'static str {
@@ -449,22 +445,54 @@ impl Warning {
     }
 }
 
-/// The serialized form of a warning. Only the message is read back.
+/// The serialized form of a warning. Only those that a diagnosis depends on are read back as more than a message.
 #[derive(Serialize, Deserialize)]
 struct SerializedWarning {
-    #[serde(skip_deserializing)]
-    code: &'static str,
+    #[serde(default, deserialize_with = "field::deserialize_if_valid")]
+    code: Option<Cow<'static, str>>,
     text: String,
+    #[serde(flatten)]
+    dial: Option<FailedDial>,
+}
+
+#[derive(Serialize, Deserialize)]
+struct FailedDial {
+    #[serde(with = "field")]
+    address: Multiaddr,
+    #[serde(flatten)]
+    failure: Failure,
+}
+
+impl FailedDial {
+    /// Finds the address and the failure from which a recording without these fields got its text.
+    fn from_text(text: &str) -> Option<Self> {
+        let (address, reason) = text.strip_prefix(PEER_NOT_REACHED)?.split_once(": ")?;
+        let address = address.parse().ok()?;
+        let mut failures = Failure::samples().into_iter().chain([Failure::Other(reason.to_owned())]);
+        let failure = failures.find(|failure| describe_dial_failure(&address, failure) == reason)?;
+        Some(Self { address, failure })
+    }
 }
 
 impl Serialize for Warning {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
-        SerializedWarning { code: self.code(), text: self.to_string() }.serialize(serializer)
+        let dial = match self {
+            Self::PeerNotReached { address, failure } => {
+                Some(FailedDial { address: address.clone(), failure: failure.clone() })
+            }
+            _ => None,
+        };
+        SerializedWarning { code: Some(self.code().into()), text: self.to_string(), dial }.serialize(serializer)
     }
 }
 
 impl<'de> Deserialize<'de> for Warning {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
-        SerializedWarning::deserialize(deserializer).map(|fields| Self::Recorded(fields.text))
+        let SerializedWarning { code, text, dial } = SerializedWarning::deserialize(deserializer)?;
+        let lasting = Self::LASTING.into_iter().find(|warning| Some(warning.code()) == code.as_deref());
+        Ok(match dial.or_else(|| FailedDial::from_text(&text)) {
+            Some(FailedDial { address, failure }) => Self::PeerNotReached { address, failure },
+            None => lasting.unwrap_or(Self::Recorded(text)),
+        })
     }
 }

@@ -9,7 +9,7 @@ use crate::{
         Direction, Failure, Multiaddr, NodeEvent, RecordOrigin, SessionInfo, StoredProvider, StoredRecord, Timestamp,
         agent::with_name,
     },
-    event::{Event, Quorum, RemoteTable, Snapshot},
+    event::{Event, Quorum, RemoteTable, Snapshot, Warning},
     state::{Lookup, Peer, PeerStatus, Query, State, records::RecordEntry},
 };
 
@@ -37,6 +37,10 @@ fn lasting_events(state: &State, now: Timestamp) -> Vec<Event> {
     }
     if state.peers.is_empty() {
         events.extend(state.only_bootstrap_failure().cloned().map(|warning| Event::Notice { warning }));
+    }
+    if state.peers.filter_candidates().all(|peer| peer.agent.is_none()) {
+        let warnings = Warning::LASTING.into_iter().filter(|warning| state.notices.has_warning(warning));
+        events.extend(warnings.map(|warning| Event::Notice { warning }));
     }
     push_remote_table_events(state, &mut events);
     if let Some(started_at) = state.crawls.latest_start().or(state.crawls.omitted_at) {
@@ -198,6 +202,14 @@ mod tests {
         event::event_names,
         testing::query_started_by,
     };
+
+    #[test]
+    fn late_viewer_learns_why_there_are_no_peers() {
+        let mut state = State::new(SessionInfo::new(PeerId::random()));
+        let notice = Event::Notice { warning: Warning::InWsl };
+        state.apply(&notice, Timestamp(0));
+        assert!(to_events(&state, Timestamp(1)).contains(&notice));
+    }
 
     #[test]
     fn settings_and_peers_precede_the_counters_and_queries_follow() {

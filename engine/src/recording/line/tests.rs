@@ -65,6 +65,7 @@ fn encode_samples() -> Vec<(String, Option<Event>)> {
 /// Returns the event that a golden line is read as.
 fn as_read_back(event: Event) -> Event {
     match event {
+        Event::Notice { warning: Warning::InWsl | Warning::MaybeIsolated | Warning::PeerNotReached { .. } } => event,
         Event::Notice { warning } if warning != Warning::Recorded(FREE_TEXT.to_owned()) => {
             Event::Notice { warning: Warning::Recorded("…".to_owned()) }
         }

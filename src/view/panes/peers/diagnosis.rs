@@ -37,9 +37,11 @@ pub(super) fn why_empty(scene: &Scene) -> Prose {
         && scene.now > Timestamp::from(LISTEN_TIMEOUT);
     let has_no_ipv4 = !state.listen_addresses.is_empty() && !state.listen_addresses.iter().any(is_announced_by_mdns);
 
+    let is_diagnosed = state.explain_ipv6_only().is_some()
+        || Warning::LASTING.iter().any(|warning| state.notices.has_warning(warning));
     if state.program.is_awaiting_first_poll() {
         Prose::new("The program has not responded yet.")
-    } else if !scene.takes_commands() {
+    } else if !scene.takes_commands() && (!is_diagnosed || session.program.is_some()) {
         Prose::new("No peers known yet.")
     } else if session.is_demo() {
         Prose::new("This node knows no peers yet. Use `bootstrap` or `dial` to find peers.")

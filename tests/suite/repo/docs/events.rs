@@ -23,7 +23,7 @@ fn manual_lists_every_field() {
         let fields = written.entry(line["event"].as_str().expect("a name").to_owned()).or_default();
         collect_field_names(&line, fields);
     }
-    // Only the tap and other programs write these, so no event has them.
+    // Only the tap and other programs write these, so no sample has them.
     for (event, fields) in [
         ("session", ["position", "bits"]),
         ("position", ["peer", "position"]),

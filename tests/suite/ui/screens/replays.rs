@@ -191,3 +191,24 @@ fn replay_suggests_no_command_that_it_would_refuse() {
         assert_hides(&world.in_replay().screen(120, 60), "ask");
     }
 }
+
+#[test]
+fn diagnoses_survive_a_recording() {
+    // Commit f7d985c8 recorded this, without the fields of `peer_not_reached`.
+    let recorded = include_str!("../../../golden/ipv6-only.jsonl");
+    let (start, _) = recorded.trim_end().rsplit_once('\n').expect("the last line is the warning");
+    let with_notice = |code| format!("{start}\n{{\"t\":1,\"event\":\"notice\",\"code\":\"{code}\",\"text\":\"\"}}\n");
+
+    for (lines, diagnosis) in [
+        (recorded.to_owned(), "No peers found. This machine has only IPv6"),
+        (with_notice("in_wsl"), "No peers found yet, and running in WSL"),
+        (with_notice("maybe_isolated"), "No peers found: mDNS hears nobody"),
+    ] {
+        let file = tempfile::NamedTempFile::new().expect("failed to create a file");
+        fs::write(&file, lines).expect("the file is writable");
+        let mut player = Player::open(file.path(), ReplayModel::default()).expect("a recording");
+        player.seek_to_end();
+        let state = player.state().state().expect("a session").clone();
+        assert_shows(&World { state, ..World::real(false) }.in_replay().screen(200, 55), diagnosis);
+    }
+}

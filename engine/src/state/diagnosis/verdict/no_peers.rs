@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use crate::{
     dht::{
-        AddressScope, ChangeCause, Failure, LAN_PROTOCOL, PHASE_TIMEOUT, PROTOCOL, TOTAL_TIMEOUT, Timestamp,
+        AddressScope, ChangeCause, Failure, LAN_PROTOCOL, Multiaddr, PHASE_TIMEOUT, PROTOCOL, TOTAL_TIMEOUT, Timestamp,
         sanitize_message,
     },
     event::{CLOSED_HANDSHAKE_HINT, Warning},
@@ -112,9 +112,9 @@ fn are_bootstrap_peers_down(state: &State) -> bool {
 }
 
 /// Returns the warnings about bootstrap addresses that could not be reached, newest first.
-fn bootstrap_failures(state: &State) -> impl Iterator<Item = (String, &Warning)> {
+fn bootstrap_failures(state: &State) -> impl Iterator<Item = (&Multiaddr, &Warning)> {
     state.notices.newest_first().filter_map(|notice| match &notice.kind {
-        NoticeKind::Warning(warning) => Some((warning.unreached_address()?, warning)),
+        NoticeKind::Warning(warning @ Warning::PeerNotReached { address, .. }) => Some((address, warning)),
         _ => None,
     })
 }
