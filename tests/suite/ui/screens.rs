@@ -110,6 +110,7 @@ static FIXTURES: LazyLock<Vec<Fixture>> = LazyLock::new(|| {
     let groups = [
         ((80, 24), panes::worlds()),
         ((80, 24), incoming::worlds()),
+        ((80, 24), names::worlds()),
         ((80, 24), networks::worlds()),
         ((80, 24), replays::worlds()),
         ((120, 36), details::worlds()),

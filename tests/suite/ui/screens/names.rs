@@ -29,6 +29,12 @@ fn with_names(names: &[&str]) -> World {
     world
 }
 
+pub(super) fn worlds() -> Vec<(&'static str, World)> {
+    let mut world = with_names(&["my laptop", "bob", "a|ice", "bartholomewsmith"]);
+    world.fill_routing_table(80.0, (1..=4).map(|number| Entry { peer: id(number), connected: true }));
+    vec![("names", world)]
+}
+
 /// Returns what the Records pane calls the first peer.
 fn label(world: &World) -> String {
     let screen = world.clone().with_pane(Pane::Records).screen(160, 10);
