@@ -18,9 +18,7 @@ const MAX_NAMESAKES: usize = 256;
 pub enum NameUse {
     /// The name can replace the ID.
     Alone,
-    /// The name is unique, but is not a single word, or is shown in a view that lists IDs.
-    InParentheses,
-    /// The name resembles another name, an ID, a count or a reserved word, so it needs the ID.
+    /// The name is not a single word, or resembles another name, an ID, a count or a reserved word.
     BesideId,
 }
 
@@ -44,13 +42,8 @@ impl State {
         let appearance = appearance(name);
         let is_id = self.peers.has_id_like(name) || demo.guests.by_short_id.get(&appearance).next().is_some();
         let is_count = name.starts_with(char::is_numeric);
-        if is_id || is_count || is_reserved(&appearance) || self.has_namesake(demo, peer, &appearance) {
-            NameUse::BesideId
-        } else if is_one_word(name) {
-            NameUse::Alone
-        } else {
-            NameUse::InParentheses
-        }
+        let is_ambiguous = is_id || is_count || is_reserved(&appearance) || self.has_namesake(demo, peer, &appearance);
+        if is_one_word(name) && !is_ambiguous { NameUse::Alone } else { NameUse::BesideId }
     }
 
     /// Returns whether another node has a similar name, and does not yield it. A peer that is gone yields to one that

@@ -36,9 +36,9 @@ impl Label {
     /// Identifies a peer by its name if that can stand alone, and otherwise by its [`id`].
     pub(crate) fn short(scene: &Scene, peer: &PeerId) -> Self {
         let claim = claim(scene, peer);
-        let name_use = match claim.map_or(NameUse::BesideId, |name| scene.state.name_use(scene.demo, peer, name)) {
-            NameUse::Alone if scene.shows_ids => NameUse::InParentheses,
-            name_use => name_use,
+        let name_use = match claim {
+            Some(name) if !scene.shows_ids => scene.state.name_use(scene.demo, peer, name),
+            _ => NameUse::BesideId,
         };
         Self { id: id(scene, peer), claim: claim.map(str::to_owned), name_use }
     }
@@ -112,7 +112,7 @@ impl fmt::Display for Label {
     }
 }
 
-/// A [`Label`] for a place where the name matters more than the ID. If both do not fit, it reads `(my laptop)`.
+/// A [`Label`] for a place where the name matters more than the ID. A name that could stand alone, but is too long, reads `(barth…)`.
 pub(crate) struct NameFirst<'a> {
     scene: Scene<'a>,
     peer: PeerId,
@@ -150,8 +150,7 @@ impl<'a> NameFirst<'a> {
         };
         let is_cut_alike =
             || self.similar_names.get_or_init(find_similar).iter().any(|name| look_alike(claim, name, room));
-        self.label.name_use != NameUse::BesideId
-            && (text::width(claim) <= room || (room >= MIN_CLAIM_WIDTH && !is_cut_alike()))
+        self.label.name_use == NameUse::Alone && room >= MIN_CLAIM_WIDTH && !is_cut_alike()
     }
 }
 
