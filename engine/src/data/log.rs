@@ -37,6 +37,8 @@ use crate::{
 const SYNC_DELAY: Duration = Duration::from_millis(500);
 /// By how much the log may exceed the snapshot before a new one is due.
 const SLACK_BYTES: u64 = 4 * 1024 * 1024;
+/// The log leaves this much of the disk to the node's own records.
+const RESERVED_BYTES: u64 = 256 * 1024;
 
 #[derive(Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
@@ -64,7 +66,8 @@ impl LatestChanges {
             Change::Stored(record) => Digest::new(&record.key),
             Change::Dropped(tombstone) => tombstone.key_digest,
         };
-        if let Some((current @ Change::Stored(_), _)) = self.0.get(&key)
+        if let Some((current @ Change::Stored(record), current_age)) = self.0.get(&key)
+            && record.expires_in > *current_age
             && current.stamp().is_some_and(|stamp| stamp.version.is_known() && Some(stamp) > change.stamp())
         {
             return;
@@ -154,6 +157,9 @@ impl Log {
         if self.length == 0 {
             text.insert_str(0, &header_line(at)?);
         }
+        if free_bytes(&writer.file).is_some_and(|free| free < text.len() as u64 + RESERVED_BYTES) {
+            return Err(io::ErrorKind::StorageFull.into());
+        }
         if let Err(error) = writer.file.as_ref().write_all(text.as_bytes()) {
             // Otherwise the next line would be appended to a fragment of this one.
             writer.file.set_len(self.length)?;
@@ -227,6 +233,18 @@ async fn keep_synced(file: Arc<File>, path: PathBuf, mut requests: mpsc::Receive
         spawn_blocking(move || files::sync(&file, File::sync_data)).await??;
     }
     Ok(())
+}
+
+#[cfg(unix)]
+fn free_bytes(file: &File) -> Option<u64> {
+    // Some file systems report no size at all.
+    let stats = rustix::fs::fstatvfs(file).ok().filter(|stats| stats.f_blocks > 0)?;
+    Some(stats.f_bavail.saturating_mul(stats.f_frsize))
+}
+
+#[cfg(not(unix))]
+fn free_bytes(_: &File) -> Option<u64> {
+    None
 }
 
 fn file_length(path: &Path) -> u64 {
