@@ -118,7 +118,7 @@ impl Store {
     ///
     /// The limits of the store do not apply, because a start with other options must not delete anything.
     pub(in crate::node) fn restore(&mut self, held: HeldRecord, age: Duration) {
-        let remaining = held.expires_in.saturating_sub(age).min(self.record_ttl);
+        let remaining = held.expires_in.saturating_sub(age).min(MAX_SAVED_TTL);
         let key = RecordKey::from(held.key);
         let expires = Some(Instant::now() + remaining);
         let how = Some(RecordOrigin::Held);
@@ -164,6 +164,9 @@ impl Store {
         }
     }
 }
+
+/// A damaged file must not overflow the clock.
+const MAX_SAVED_TTL: Duration = Duration::from_secs(100 * 365 * 24 * 60 * 60);
 
 /// Returns `None` if the value has expired, or is this node's own and therefore never does.
 fn to_held_value(record: &Record, info: &ValueInfo, now: Instant) -> Option<HeldRecord> {

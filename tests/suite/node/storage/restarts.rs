@@ -10,7 +10,7 @@ use std::{
 use kadscope_engine::{
     command::ModeChoice,
     data::{LockOwner, SharedDataDir},
-    dht::{Failure, Kind, Multiaddr, NodeEvent, Version},
+    dht::{Failure, Kind, Multiaddr, NodeEvent, RECORD_TTL, Version},
     event::Event,
     node::Config,
     state::{State, notices::NoticeKind},
@@ -223,26 +223,21 @@ async fn own_records_fit_into_a_store_that_peers_have_filled() {
 }
 
 #[tokio::test]
-async fn saved_records_expire_and_never_outlive_the_ttl() {
+async fn saved_records_expire_as_they_were_saved() {
     let mut machine = Machine::new();
     machine.fill().await;
 
-    // The clock has been set back by centuries, and the TTL is now shorter.
+    // Neither a clock that has been set back by centuries nor a start with a shorter TTL changes the expiry.
     machine.set_save_time("2999-01-01T00:00:00Z");
-    let mut node = machine.start(|config| config.record_ttl = ONE_HOUR).await;
-    node.wait_for_state(|state| state.records.len() == 3).await;
-    for (_, record) in node.state.records.iter() {
-        let remaining = record.expires_at.expect("the record expires").since(node.now());
-        assert!(remaining <= ONE_HOUR, "{remaining:?} left");
+    for ttl in [ONE_HOUR, RECORD_TTL] {
+        let mut node = machine.start(|config| config.record_ttl = ttl).await;
+        node.wait_for_state(|state| state.records.len() == 3).await;
+        for (_, record) in node.state.records.iter() {
+            let remaining = record.expires_at.expect("the record expires").since(node.now());
+            assert!(remaining > ONE_HOUR && remaining <= RECORD_TTL, "{remaining:?} left");
+        }
+        machine.stop(node).await;
     }
-    machine.stop(node).await;
-
-    // The records keep their expiry even if the TTL grows again.
-    let mut node = machine.start(|_| {}).await;
-    node.wait_for_state(|state| state.records.len() == 3).await;
-    let latest_expiry = node.state.records.iter().filter_map(|(_, record)| record.expires_at).max();
-    assert!(latest_expiry.is_some_and(|expiry| expiry.since(node.now()) <= ONE_HOUR), "{latest_expiry:?}");
-    machine.stop(node).await;
 
     machine.set_save_time("2001-01-01T00:00:00Z");
     let mut node = machine.start(|_| {}).await;
