@@ -328,7 +328,8 @@ impl ConfigFile {
         if let Some(section) = section {
             for (name, value) in self.section(section) {
                 // The node count is positional, so the caller applies it separately.
-                if name != NODES_SETTING && !is_overridden(name, explicit_args) {
+                let option = if name == "mdns" && value.get_ref().as_bool() == Some(false) { "no-mdns" } else { name };
+                if name != NODES_SETTING && !is_overridden(option, explicit_args) {
                     args.extend(setting_to_args(name, value.get_ref()));
                 }
             }

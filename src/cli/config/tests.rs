@@ -147,6 +147,7 @@ fn mdns_is_off_by_default_with_named_peers_or_on_loopback() {
         ("kadscope --no-mdns", "[node]\nmdns = true", Off),
         ("kadscope --mdns=false", "", Off),
         ("kadscope", "[node]\nmdns = false", Off),
+        ("kadscope --network ipfs-lan", "[node]\nmdns = false", Off),
         ("kadscope --network ipfs --no-mdns=false", "", Off),
         ("kadscope demo --tcp=127.0.0.1 --no-mdns=false", "", Off),
     ] {
