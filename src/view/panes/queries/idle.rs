@@ -27,7 +27,11 @@ use crate::{
     },
 };
 use kadscope_engine::{
-    dht::IdSpace, dht::Key, event::RecordKind, format::pluralize, state::demo::DistanceOrder,
+    dht::{IdSpace, Key, LAN_PROTOCOL},
+    event::RecordKind,
+    format::pluralize,
+    state::Peer,
+    state::demo::DistanceOrder,
     state::demo::LifecycleState,
 };
 
@@ -102,6 +106,8 @@ fn hint(scene: &Scene) -> Prose {
             .text(", then ")
             .command(&format!("get {key}"))
             .text(".");
+    } else if !has_map(scene) && state.peers.iter().any(is_lan_ipfs_server) {
+        "A peer is only a client here, but serves the LAN DHT of IPFS. To join that, restart with --network ipfs-lan."
     } else if !has_map(scene) {
         "Queries need a peer in the routing table."
     } else if is_full_mesh(scene) {
@@ -294,4 +300,8 @@ fn draw_xor_examples(canvas: &mut Canvas, area: Rect, scene: &Scene) {
         lines.push(Line::default());
     }
     canvas.write_lines(area, lines);
+}
+
+fn is_lan_ipfs_server(peer: &Peer) -> bool {
+    peer.is_server == Some(false) && peer.kademlia_protocol() == Some(LAN_PROTOCOL)
 }

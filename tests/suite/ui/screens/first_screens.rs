@@ -144,3 +144,10 @@ fn query_has_its_number_only_while_the_pane_has_the_focus() {
     assert_hides(&world.screen(160, 45), "#77");
     assert_shows(&world.with_pane(Pane::Queries).screen(160, 45), "#77");
 }
+
+#[test]
+fn kubo_that_serves_only_its_lan_dht_is_explained_at_once() {
+    let mut world = World::real(false);
+    world.join(1.0, id(1), multiaddr("/ip4/10.0.0.1/tcp/4001"), "kubo/0.40.1", &["/ipfs/lan/kad/1.0.0"]);
+    assert_shows(&world.screen(200, 55), "--network ipfs-lan");
+}
