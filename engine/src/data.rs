@@ -253,6 +253,8 @@ pub struct DataDir {
     warnings: Vec<Warning>,
     /// Whether the last check failed to rewrite the journal. Consecutive failures are only reported once.
     is_failing: bool,
+    /// Whether the directory shows that this kind of run has changed the node's own records.
+    is_marked_as_used: bool,
     lock: DirLock,
 }
 
@@ -277,15 +279,14 @@ impl DataDir {
         }
 
         let (path, contents) = select_journal(dir, &network, &mut warnings)?;
+        let reopen = || JournalFile::reopen(&path, contents.intact_length().filter(|_| contents.network.is_some())?);
         // Without a lock, another node may be appending to the journal, and would lose its changes if it were replaced.
-        let journal = if !lock.is_exclusive
-            && contents.network.is_some()
-            && let Some(length) = contents.intact_length()
-            && let Some(journal) = JournalFile::reopen(&path, length)
-        {
-            journal
-        } else {
-            repair_journal(&path, network.hash(), &contents, &mut warnings).map_err(io_error)?
+        let journal = match (!lock.is_exclusive).then(reopen).flatten() {
+            Some(journal) => journal,
+            None => repair_journal(&path, network.hash(), &contents, &mut warnings)
+                // A full disk must not keep the node from serving what it has.
+                .or_else(|error| (error.kind() == ErrorKind::StorageFull).then(reopen).flatten().ok_or(error))
+                .map_err(io_error)?,
         };
 
         let cache_hash = network.cache_hash(discovery);
@@ -300,6 +301,7 @@ impl DataDir {
             journal,
             warnings,
             is_failing: false,
+            is_marked_as_used: false,
             lock,
         };
         data.warn_if_records_are_elsewhere();
@@ -329,9 +331,13 @@ impl DataDir {
 
     /// Returns whether `path` leads to one of the files that a node keeps in the data directory `dir`.
     pub fn uses_file(dir: &Path, path: &Path) -> bool {
+        let is_backup = |name: &str| name.contains(".damaged-") || name.contains(".replaced-");
         let target = files::canonical_path(path);
         let name = target.as_deref().and_then(Path::file_name).map(|name| name.display().to_string());
-        let hashed = name.into_iter().chain(layout::file_names(dir)).filter(|name| Prefix::parse(name).is_some());
+        let hashed = name
+            .into_iter()
+            .chain(layout::file_names(dir))
+            .filter(|name| Prefix::parse(name).is_some() || is_backup(name));
         let mut names =
             [IDENTITY_FILE, LOCK_FILE, JOURNAL_FILE, "records.next"].map(str::to_owned).into_iter().chain(hashed);
         names.any(|name| files::is_same_regular_file(path, &dir.join(name)))
@@ -533,6 +539,12 @@ impl DataDir {
             self.rewrite_journal()?;
         }
 
+        // Both kinds of run share the journal, so it cannot tell the next start which of them to continue.
+        if matches!(durability, Durability::Synced) && !self.is_marked_as_used {
+            let header = cache::header_line(time_of_day::now())?;
+            files::replace(&self.cache_path(Prefix::Used), header.as_bytes(), PRIVATE_FILE_MODE)?;
+            self.is_marked_as_used = true;
+        }
         self.journal.append(&entry, durability)?;
         self.records.apply(entry);
         Ok(())

@@ -27,6 +27,8 @@ pub(super) enum Prefix {
     ReceivedOld,
     Dropped,
     Peers,
+    /// Only a header, with the time at which a kind of run first changed the journal.
+    Used,
 }
 
 impl Prefix {
@@ -90,10 +92,10 @@ impl Network {
         [Discovery::Mdns, Discovery::Named].into_iter().find(|discovery| self.cache_hash(*discovery) == hash)
     }
 
-    /// Returns the kind of run that last saved a peer or value of this network in `dir`.
-    pub fn last_discovery(&self, dir: &Path) -> Option<Discovery> {
-        let mut files = caches_newest_first(dir).into_iter().filter(|(prefix, _)| *prefix != Prefix::Dropped);
-        files.find_map(|(_, hash)| self.discovery_of(&hash))
+    /// Returns the kinds of run that have saved a peer or value of this network in `dir`, starting with the last.
+    pub fn saved_discoveries(&self, dir: &Path) -> Vec<Discovery> {
+        let files = caches_newest_first(dir).into_iter().filter(|(prefix, _)| *prefix != Prefix::Dropped);
+        files.filter_map(|(_, hash)| self.discovery_of(&hash)).collect()
     }
 
     /// Gives the files that do not tell the kinds of run apart to this one, unless it has its own.
@@ -145,7 +147,7 @@ pub(super) fn held_renames(dir: &Path, cache_hash: &str) -> Vec<(String, String)
         return Vec::new();
     };
     // The peers are left out, because they would merge the two networks.
-    let moved = files.iter().filter(|(prefix, hash)| hash == source && *prefix != Prefix::Peers);
+    let moved = files.iter().filter(|(prefix, hash)| hash == source && !matches!(prefix, Prefix::Peers | Prefix::Used));
     moved.map(|(prefix, hash)| (prefix.file_name(hash), prefix.file_name(cache_hash))).collect()
 }
 

@@ -76,8 +76,8 @@ pub enum DataWarning {
     CacheNotWritten { file: String, reason: String },
     /// The directory has no records for this network, but has some for another.
     #[error(
-        "{dir} has records only for another network, so check --network, --protocol, --swarm-key and --peer. To move \
-         them to this network, stop the node and rename {}",
+        "{dir} has records only for another network, so check --network, --protocol, --swarm-key, --peer and --mdns. \
+         To move them to this network, stop the node and rename {}",
         .renames.iter().map(|(old, new)| format!("{old} to {new}")).collect::<Vec<_>>().join(", ")
     )]
     #[strum(serialize = "data_other_network")]

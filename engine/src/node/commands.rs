@@ -11,7 +11,7 @@ use super::{
     store::record_key,
 };
 use crate::{
-    command::{ModeChoice, NodeCommand},
+    command::{DialTarget, ModeChoice, NodeCommand},
     dht::{Change, ChangeCause, Circuit, Key, Mode, Multiaddr, NodeEvent, PeerId, Via, name::display_key},
     event::{CommandId, CommandReply, Event, Quorum},
     format::Message,
@@ -28,7 +28,15 @@ impl Node {
         }
 
         let Some(guard) = &mut self.lan_guard else { return self.dispatch_command(command_id, command) };
-        if let Some(checked) = guard.check(&self.ctx.config, command_id, command) {
+        let known = match command {
+            NodeCommand::Dial(DialTarget::Peer(peer)) | NodeCommand::Add { peer, address: None }
+                if !self.ctx.swarm.is_connected(&peer) =>
+            {
+                self.peers.addresses(&mut self.ctx, peer)
+            }
+            _ => Vec::new(),
+        };
+        if let Some(checked) = guard.check(&self.ctx.config, command_id, command, &known) {
             self.on_command_checked(checked);
         }
     }

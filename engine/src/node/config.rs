@@ -226,11 +226,14 @@ impl Config {
     pub fn open_data(&mut self, dir: &Path, owner: &LockOwner) -> Result<SharedDataDir, data::Error> {
         let fingerprint = self.security.swarm_key.as_ref().map(SwarmKey::fingerprint);
         let network = Network::new(self.network_name.as_deref(), &self.protocol, fingerprint.as_deref());
+        let saved = network.saved_discoveries(dir);
         let discovery = match self.mdns {
             MdnsChoice::On => Discovery::Mdns,
             _ if !self.peers.is_empty() => Discovery::Named,
-            MdnsChoice::OnByDefault => network.last_discovery(dir).unwrap_or(Discovery::Mdns),
-            MdnsChoice::OffByDefault(_) | MdnsChoice::Off => network.last_discovery(dir).unwrap_or(Discovery::Named),
+            MdnsChoice::OnByDefault => saved.first().copied().unwrap_or(Discovery::Mdns),
+            // A server that has no peers to name must be able to return to its own network.
+            _ if saved.is_empty() || saved.contains(&Discovery::Named) => Discovery::Named,
+            MdnsChoice::OffByDefault(_) | MdnsChoice::Off => Discovery::Mdns,
         };
         if self.mdns == MdnsChoice::OnByDefault && discovery == Discovery::Named {
             self.mdns = MdnsChoice::OffByDefault(MdnsOffReason::SavedNetwork);

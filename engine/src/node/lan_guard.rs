@@ -58,8 +58,23 @@ pub(super) struct LanGuard {
 }
 
 impl LanGuard {
-    /// Returns `None` if the result is left to [`Self::next_checked`].
-    pub(super) fn check(&mut self, config: &Config, id: CommandId, command: NodeCommand) -> Option<CheckedCommand> {
+    /// Returns `None` if the result is left to [`Self::next_checked`]. `known` has the addresses of a peer that the
+    /// command names by its ID, such as one that `ask` has reached.
+    pub(super) fn check(
+        &mut self,
+        config: &Config,
+        id: CommandId,
+        command: NodeCommand,
+        known: &[Multiaddr],
+    ) -> Option<CheckedCommand> {
+        let is_nearby = |address| {
+            transport::ip_address(address).is_some_and(|ip| !ip.is_loopback() && interfaces::is_in_own_subnet(ip))
+        };
+        if let Some(address) = known.iter().find(|address| is_outside_lan(address))
+            && !known.iter().any(is_nearby)
+        {
+            return Some((id, Err(OutsideLan(format_short_address(address)))));
+        }
         let mut check = check_command(config, &command).map(move |result| (id, result.map(|()| command))).boxed();
         let checked = check.as_mut().now_or_never();
         if checked.is_none() {

@@ -76,6 +76,11 @@ fn dial_leaves_the_local_network_only_on_request() {
         assert_contains(&output, REFUSAL);
         assert_not_contains(&output, "put secret");
     }
+    let far = Laptop::start(&lan, 2, &["--no-mdns", "--listen", "/ip4/5.1.0.2/tcp/4002"]);
+    let far_id = far.wait_for("session")["peer"].as_str().expect("a peer ID").to_owned();
+    far.wait_for("listening");
+    laptop.run("ask 5.1.0.2:4002 secret");
+    laptop.expect(&format!("dial {far_id}"), REFUSAL);
     for line in ["dial near.test:4001", "dial 5.0.0.2:4001"] {
         laptop.expect(line, "connected to");
     }
@@ -115,6 +120,7 @@ fn data_directory_continues_in_the_kind_of_network_that_it_was_last_used_in() {
     let Some(lan) = create_lan(3) else { return };
     let mut stranger = start_stranger(&lan, 2);
     let server = Laptop::start(&lan, 3, &["--no-mdns", "--listen", "/ip4/0.0.0.0/tcp/4001"]);
+    let server_id = server.wait_for("session")["peer"].as_str().expect("a peer ID").to_owned();
     server.wait_for("listening");
     let dir = temp_dir();
     let data = dir.path().display().to_string();
@@ -126,6 +132,19 @@ fn data_directory_continues_in_the_kind_of_network_that_it_was_last_used_in() {
     assert_contains(&output, "1 of 1 peer");
     assert_contains(&output, "mDNS is off because the data directory was last used without it");
     assert_not_contains(&stranger.run("records"), "secret");
+
+    // Without a peer to name, --no-mdns leads back from the local network.
+    assert_contains(&run(&["--mdns"], &["closest a"]), "1 found");
+    assert_contains(&run(&["--no-mdns"], &["peers"]), &server_id);
+}
+
+#[test]
+fn value_that_reached_no_named_peer_is_not_sent_to_the_lan_instead() {
+    let Some(lan) = create_lan(1) else { return };
+    let dir = temp_dir();
+    let data = dir.path().display().to_string();
+    run_script(&lan, 1, &["--data", &data, "--ready", "0", "--peer", "127.0.0.1:9"], &["put secret 1"]);
+    assert_contains(&run_script(&lan, 1, &["--data", &data, "--ready", "0"], &["mdns"]).1, "mDNS is off");
 }
 
 #[test]

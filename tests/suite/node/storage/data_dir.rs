@@ -647,8 +647,28 @@ fn put_fails_if_disk_is_full() {
 
     assert_contains(&output, "not ok: put: cannot write data/records.jsonl: No space left on device");
     assert_contains(&output, "not ok: get large");
-    assert_contains(&output, "cannot use the data directory data: ");
+    assert_contains(&output, "ok: get small: 1");
     // The failed put left nothing between the header and the next record.
     let next_record = r#"{"event":"put","key":{"text":"small"},"value":{"text":"1"},"version":"#;
     assert_contains(&output, &format!("\"network\":\"0132857e2d09\"}}\n{next_record}"));
+}
+
+#[test]
+fn values_of_peers_leave_room_for_the_journal() {
+    if !is_linux("mount namespaces") {
+        return;
+    }
+    let script = r#"
+        mkfifo in out; local="--listen /ip4/127.0.0.1/tcp/0"
+        "$0" run $local --ready 0 --data data - <in >out 2>&1 &
+        exec 3>in 4<out; read -r _ <&4; read -r _ address <&4
+        for n in $(seq 80); do echo "put $n $(printf '%08000d' 1)"; done |
+            "$0" run $local --mode client --peer "$address" - >/dev/null
+        echo "put own $(printf '%08000d' 1)" >&3; exec 3>&-; cat <&4"#;
+
+    let Some(output) = crate::common::tools::run_with_mount(r#"mount -t tmpfs -o size=512k none "$1""#, script) else {
+        return;
+    };
+    assert_contains(&output, "cannot write data/received-");
+    assert_contains(&output, "put own: kept here only");
 }
