@@ -56,6 +56,8 @@ const COMPACTION_SLACK_BYTES: u64 = 1024 * 1024;
 pub enum Error {
     #[error("cannot use the data directory {}: {}", path.display(), describe_io_error(source))]
     Io { path: PathBuf, source: io::Error },
+    #[error("{} is UTF-16 without a byte order mark; save the file as UTF-8", .0.display())]
+    NotUtf8(PathBuf),
     #[error("{}", lock::in_use_message(dir, owner.as_ref()))]
     InUse { dir: PathBuf, owner: Option<LockOwner> },
     #[error("{} was written by a newer version of kadscope; use that version or another data directory", .0.display())]
@@ -646,7 +648,7 @@ fn load_journal(path: &Path) -> Result<Option<JournalContents>, Error> {
         Ok(Some(contents)) => Ok(Some(contents)),
         Ok(None) => Err(Error::NewerVersion(path.to_owned())),
         Err(error) if error.kind() == ErrorKind::NotFound => Ok(None),
-        Err(source) if source.kind() == ErrorKind::InvalidData => Err(Error::Io { path: path.to_owned(), source }),
+        Err(source) if source.kind() == ErrorKind::InvalidData => Err(Error::NotUtf8(path.to_owned())),
         Err(source) => Err(Error::Io { path: path.parent().unwrap_or(path).to_owned(), source }),
     }
 }
@@ -773,12 +775,14 @@ impl JournalContents {
 
 /// Reads a journal, skipping damaged lines. Returns `None` if it was written in a newer version of the format.
 fn read_journal(file: File) -> io::Result<Option<JournalContents>> {
-    let modified = file.metadata()?.modified().unwrap_or_else(|_| time_of_day::now());
+    let metadata = file.metadata()?;
+    let modified = metadata.modified().unwrap_or_else(|_| time_of_day::now());
     // An editor may have saved the file in a different encoding.
     let mut reader = BufReader::new(NormalizingReader::new(file));
     let mut contents = JournalContents::default();
     let mut length = 0;
     let mut has_newline = true;
+    let mut first_altered_line = None;
     let mut line = Vec::new();
 
     for line_number in 1..=u64::MAX {
@@ -794,6 +798,9 @@ fn read_journal(file: File) -> io::Result<Option<JournalContents>> {
         }
         length += bytes_read as u64;
         has_newline = line.ends_with(b"\n");
+        if str::from_utf8(&line).is_ok_and(|text| text.contains(char::REPLACEMENT_CHARACTER)) {
+            first_altered_line.get_or_insert(line_number);
+        }
 
         match serde_json::from_slice(line.strip_prefix(UTF8_BOM).unwrap_or(&line)) {
             Ok(JournalEntry::Header { version, .. }) if version > FORMAT_VERSION => return Ok(None),
@@ -812,6 +819,10 @@ fn read_journal(file: File) -> io::Result<Option<JournalContents>> {
         }
     }
 
+    // The decoder replaces invalid UTF-16, so the original must be kept.
+    if length != metadata.len() {
+        contents.first_damaged_line = contents.first_damaged_line.or(first_altered_line);
+    }
     contents.records.add_missing_versions(modified);
     contents.length = has_newline.then_some(length);
     Ok(Some(contents))

@@ -129,6 +129,19 @@ fn journal_in_utf16_without_its_mark_is_refused_and_stays() {
 }
 
 #[test]
+fn journal_with_invalid_utf16_is_kept_as_damaged() {
+    let dir = tempfile::tempdir().expect("a temporary directory");
+    let text = "\u{feff}{\"event\":\"data\",\"version\":1}\n{\"event\":\"provide\",\"key\":{\"text\":\"?\"}}\n";
+    let units = text.encode_utf16().map(|unit| if unit == u16::from(b'?') { 0xd800 } else { unit });
+    let bytes: Vec<u8> = units.flat_map(u16::to_le_bytes).collect();
+    fs::write(dir.path().join(JOURNAL_FILE), &bytes).expect("the file is writable");
+    drop(open(dir.path()));
+    let backup = dir.path().join("records.damaged-1.jsonl");
+    assert_eq!(fs::read(&backup).expect("the backup exists"), bytes);
+    assert!(DataDir::is_data_file(&backup));
+}
+
+#[test]
 fn file_saved_by_an_editor_is_read() {
     let dir = tempfile::tempdir().expect("a temporary directory");
     drop(open(dir.path()));
