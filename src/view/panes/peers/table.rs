@@ -32,6 +32,8 @@ use kadscope_engine::{
     state::{Peer, PeerStatus, Query},
 };
 
+const MIN_WIDTH_FOR_NAME_AND_ADDRESS: u16 = 36;
+const ROLE_WIDTH: usize = "other DHT".len();
 /// The time that a newly selected node takes to report its existing connections. A peer that seems to connect within
 /// this time may have connected and identified itself long before.
 const SNAPSHOT_DELAY: Duration = Duration::from_secs(1);
@@ -77,8 +79,11 @@ pub(crate) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene, pane: Pane, r
 
     let name_width = id_width(scene);
     let status_width = if is_detailed { "× unreachable".chars().count() } else { 1 };
-    let (address_width, max_address_width) = address_widths(scene, &peers, is_detailed, area.width).into_inner();
+    let (address_width, max_address_width) = address_widths(scene, &peers, is_detailed).into_inner();
     let claimed_width = claimed_name_width(&peers);
+    let lacks_addresses = !has_addresses || (claimed_width > 0 && area.width < MIN_WIDTH_FOR_NAME_AND_ADDRESS);
+    let has_role_column =
+        lacks_addresses && !is_detailed && peers.iter().any(|peer| peer.other_role(scene.now).is_some());
     let max_hash_width = max_hash_width(area);
     // A narrow table in a demo has no address or agent column to fill the spare width, so the bucket column grows.
     let max_bucket_width = if is_demo && !is_detailed { usize::MAX } else { BUCKET_WIDTH };
@@ -110,6 +115,9 @@ pub(crate) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene, pane: Pane, r
             Line::styled(names::id(scene, &row.id), style)
         })
         .with(name_column.width(claimed_width).only_if(claimed_width > 0), |row, _| row.peer?.name.clone())
+        .with(Column::text("role").width(ROLE_WIDTH).expendability(1).only_if(has_role_column), |row, _| {
+            row.peer?.other_role(scene.now).map(str::to_owned)
+        })
         .with(
             Column::text("ID").expendability(6).width(TAIL).up_to(TAIL + 1).only_if(is_demo && is_detailed),
             |row, _| quiet(short_id(&row.id)),
@@ -137,7 +145,7 @@ pub(crate) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene, pane: Pane, r
                 .expendability(real_or_demo(scene, 1, 2))
                 .width(address_width)
                 .up_to(max_address_width)
-                .only_if(has_addresses),
+                .only_if(has_addresses && !has_role_column),
             |row, _| {
                 row.peer.map(|peer| if is_detailed { full_address(scene, peer) } else { role_and_address(scene, peer) })
             },
@@ -227,16 +235,12 @@ fn claimed_name_width(peers: &[&Peer]) -> usize {
 }
 
 /// Returns the minimum and maximum width of the address column. The column is hidden if its minimum does not fit.
-fn address_widths(scene: &Scene, peers: &[&Peer], is_detailed: bool, pane_width: u16) -> RangeInclusive<usize> {
+fn address_widths(scene: &Scene, peers: &[&Peer], is_detailed: bool) -> RangeInclusive<usize> {
     const MAX_HOST_WIDTH: usize = 40;
-    /// In a narrower pane, names leave no room for addresses, but may for roles.
-    const MIN_PANE_WIDTH: u16 = 34;
 
-    let has_roles = || peers.iter().any(|peer| peer.other_role(scene.now).is_some());
     match (is_detailed, scene.demo.exists()) {
         (true, true) => "/memory/200".len()..=widest(scene, peers, full_address),
         (true, false) => "/ip4/10.0.0.100/tcp/4001".len()..=widest(scene, peers, full_address),
-        (false, _) if pane_width < MIN_PANE_WIDTH && has_roles() => "other DHT…".len()..=MAX_HOST_WIDTH,
         (false, _) => {
             widest(scene, peers, short_address).clamp("192.168.1.100".len(), "localhost:65535".len())..=MAX_HOST_WIDTH
         }

@@ -168,3 +168,14 @@ fn bucket_gives_each_name_its_own_width() {
     join(&mut world, 71.0, far[1], "dave-and-his-dog");
     assert_shows(&buckets(&world), "● carol ● (dav…)");
 }
+
+#[test]
+fn client_is_told_from_a_server_beside_their_names() {
+    let mut world = with_names(&["bob"]);
+    world.join(70.0, id(2), multiaddr("/ip4/10.0.0.2/tcp/4001"), &agent("carol"), &[]);
+    for width in [80, 90, 100, 120, 200] {
+        let peers = world.draw(width, 24, &Theme::color()).pane_text(Pane::Peers);
+        assert_shows(line_with(&peers, "carol"), "client");
+        assert_hides(line_with(&peers, "bob"), "client");
+    }
+}
