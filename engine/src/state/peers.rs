@@ -517,6 +517,11 @@ impl Peers {
                 peer.is_excluded || (!is_server && serves_other_dht(&protocols, quirks, dht_protocol));
             peer.protocols = protocols.into_iter().take(MAX_PROTOCOLS).map(truncate_name).collect();
 
+            // A peer that reports other ports at a host has been restarted. A dialed port may be a forwarded one.
+            let dialed = peer.addresses.first().filter(|_| peer.direction == Some(Direction::Out)).cloned();
+            let has_host = |old: &Multiaddr| addresses.iter().any(|new| new.iter().next() == old.iter().next());
+            peer.addresses.retain(|old| addresses.contains(old) || !has_host(old) || dialed.as_ref() == Some(old));
+
             if peer.direction == Some(Direction::In) {
                 // A peer that dialed this node may have moved, so the addresses that it reports take precedence.
                 let previous = mem::take(&mut peer.addresses);

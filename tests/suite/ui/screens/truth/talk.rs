@@ -91,6 +91,11 @@ async fn every_screen_is_true_throughout_a_talk() {
         }
         await_value(&network, second, "blue").await;
         assert_hides(&queries(&network, reader), "× failed");
+        let returned = network.members[second].live().state;
+        let has_new_port = |state: &State| {
+            state.peers.get(&returned.session.peer).is_none_or(|peer| peer.addresses == returned.listen_addresses)
+        };
+        network.await_everywhere(has_new_port).await;
         play_checked(&mut network, "join frank").await;
     }
 }
