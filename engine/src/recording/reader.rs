@@ -209,8 +209,8 @@ impl<R: Read> Reader<R> {
         if is_too_long {
             // Unlike `clear`, this frees the oversized buffer.
             self.line = Vec::new();
-            // Input without any line ending, such as a device, may never end.
-            let max_skipped = if line_number == 1 { MAX_EVENT_LINE_BYTES * 3 } else { u64::MAX };
+            // A pipe or a device may never end. Before its first event, there is no reason to wait long.
+            let max_skipped = MAX_EVENT_LINE_BYTES * if line_number == 1 { 3 } else { 511 };
             let skipped = self.input.by_ref().take(max_skipped).skip_until(b'\n')? as u64;
             if skipped == max_skipped {
                 let limit = (MAX_EVENT_LINE_BYTES + skipped) / 1024 / 1024;
