@@ -192,7 +192,7 @@ pub(super) fn parse_multiaddr_or_host(text: &str) -> Result<Multiaddr, String> {
 
 /// Parses an address that other peers can dial.
 pub(super) fn parse_dialable_address(text: &str) -> Result<Multiaddr, String> {
-    let address = strip_peer_id(parse_multiaddr_or_host(text)?);
+    let address = strip_peer_id(name::parse_host_and_port(text).map_or_else(|| parse_multiaddr(text), Ok)?);
     match Way::from_address(&address) {
         Way::Spoken => Ok(address),
         transport => Err(unsupported_transport_error(transport)),

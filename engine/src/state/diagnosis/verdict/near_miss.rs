@@ -48,8 +48,11 @@ pub(super) fn suggest(query: &Query, state: &State) -> Option<String> {
     let command = counterpart(query, kind);
     let key = state.key_argument(RecordKind::Value, &record.key);
     Some(if record.key == query.key {
-        let limit =
-            if wants_providers { "" } else { ". kadscope finds providers, but does not transfer their content" };
+        let limit = if query.kind == Kind::Get {
+            ". kadscope finds providers, but does not transfer their content"
+        } else {
+            ""
+        };
         format!("This node knows a {noun} for this key; try `{command} {key}`{limit}")
     } else {
         format!("Keys are case-sensitive; try `{command} {key}`")
