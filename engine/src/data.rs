@@ -255,7 +255,7 @@ pub struct DataDir {
     warnings: Vec<Warning>,
     /// Whether the last check failed to rewrite the journal. Consecutive failures are only reported once.
     is_failing: bool,
-    /// Whether the directory shows that this kind of run has changed the node's own records.
+    /// Whether this run has written its `used-*` file.
     is_marked_as_used: bool,
     lock: DirLock,
 }
@@ -281,14 +281,22 @@ impl DataDir {
         }
 
         let (path, contents) = select_journal(dir, &network, &mut warnings)?;
-        let reopen = || JournalFile::reopen(&path, contents.intact_length().filter(|_| contents.network.is_some())?);
+        let reopen = || match contents.network {
+            Some(_) => JournalFile::reopen(&path, contents.intact_length()?),
+            None => None,
+        };
         // Without a lock, another node may be appending to the journal, and would lose its changes if it were replaced.
-        let journal = match (!lock.is_exclusive).then(reopen).flatten() {
-            Some(journal) => journal,
-            None => repair_journal(&path, network.hash(), &contents, &mut warnings)
+        let journal = if !lock.is_exclusive
+            && let Some(journal) = reopen()
+        {
+            journal
+        } else {
+            match repair_journal(&path, network.hash(), &contents, &mut warnings) {
                 // A full disk must not keep the node from serving what it has.
-                .or_else(|error| (error.kind() == ErrorKind::StorageFull).then(reopen).flatten().ok_or(error))
-                .map_err(io_error)?,
+                Err(error) if error.kind() == ErrorKind::StorageFull => reopen().ok_or(error),
+                result => result,
+            }
+            .map_err(io_error)?
         };
 
         let cache_hash = network.cache_hash(discovery);
@@ -541,7 +549,7 @@ impl DataDir {
             self.rewrite_journal()?;
         }
 
-        // Both kinds of run share the journal, so it cannot tell the next start which of them to continue.
+        // Runs with and without mDNS share the journal, so another file must show which of them changed it last.
         if matches!(durability, Durability::Synced) && !self.is_marked_as_used {
             let header = cache::header_line(time_of_day::now())?;
             files::replace(&self.cache_path(Prefix::Used), header.as_bytes(), PRIVATE_FILE_MODE)?;

@@ -27,7 +27,7 @@ pub(super) enum Prefix {
     ReceivedOld,
     Dropped,
     Peers,
-    /// Only a header, with the time at which a kind of run first changed the journal.
+    /// A header whose time shows when a run with this hash last began to change the journal.
     Used,
 }
 
@@ -45,7 +45,7 @@ impl Prefix {
         let stem = name.strip_suffix(".jsonl").or_else(|| name.strip_suffix(".next"))?;
         let (prefix, hash) = stem.rsplit_once('-')?;
         let is_hash = HEXLOWER.decode(hash.as_bytes()).is_ok_and(|bytes| bytes.len() == HASH_BYTES);
-        prefix.parse().ok().filter(|_| is_hash).map(|prefix| (prefix, hash))
+        if is_hash { Some((prefix.parse().ok()?, hash)) } else { None }
     }
 }
 
@@ -98,7 +98,7 @@ impl Network {
         files.filter_map(|(_, hash)| self.discovery_of(&hash)).collect()
     }
 
-    /// Gives the files that do not tell the kinds of run apart to this one, unless it has its own.
+    /// Renames the caches of older releases, whose hash ignores mDNS, to `cache_hash`, unless those names are taken.
     pub(super) fn adopt_caches(&self, dir: &Path, cache_hash: &str) -> io::Result<()> {
         for prefix in Prefix::CACHES {
             let [old, new] = [&self.hash, cache_hash].map(|hash| dir.join(prefix.file_name(hash)));

@@ -33,7 +33,7 @@ use crate::{
     time_of_day,
 };
 
-/// The changes of this much time share one sync.
+/// Changes within this time share one sync.
 const SYNC_DELAY: Duration = Duration::from_millis(500);
 /// By how much the log may exceed the snapshot before a new one is due.
 const SLACK_BYTES: u64 = 4 * 1024 * 1024;

@@ -1,4 +1,4 @@
-//! What a peer that does not serve this node's DHT is instead.
+//! The roles of peers that do not serve this node's DHT.
 
 use super::{AgentQuirks, LAN_PROTOCOL, PROTOCOL};
 

@@ -197,7 +197,7 @@ impl Cache {
         let tombstones_file = self.tombstones_file.clone();
         let tombstones = ctx.kad().store_mut().saved_tombstones();
         let peers_file = self.peers_file.clone();
-        let old_log = ctx.kad().store_mut().log_mut().filter(|_| writes_records).map(Log::rotate);
+        let old_log = if writes_records { ctx.kad().store_mut().log_mut().map(Log::rotate) } else { None };
         let data = self.data.clone();
         let saved_at = time_of_day::now();
         let writer = spawn_blocking(move || {

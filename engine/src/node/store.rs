@@ -230,7 +230,7 @@ impl Store {
         self.upkeep.as_mut().map(|upkeep| std::mem::take(&mut upkeep.changes)).unwrap_or_default()
     }
 
-    fn tell_upkeep(&mut self, change: StoreChange) {
+    fn queue_for_upkeep(&mut self, change: StoreChange) {
         if let Some(upkeep) = &mut self.upkeep {
             upkeep.changes.push(change);
         }
@@ -431,7 +431,7 @@ impl RecordStore for Store {
         let name = RecordName::value(to_key(&record.key));
         let stamp = Stamp::new(Version::UNKNOWN, &record.value);
         self.insert(record, ValueInfo { stamp, role: Role::Replica { sender }, published_expiry: None })?;
-        self.tell_upkeep(StoreChange::Removed(name));
+        self.queue_for_upkeep(StoreChange::Removed(name));
         Ok(())
     }
 
@@ -450,7 +450,7 @@ impl RecordStore for Store {
             self.add_tombstone(key, info.stamp, reason, Duration::ZERO);
             self.log_removal(key, info.stamp, reason);
         }
-        self.tell_upkeep(StoreChange::Removed(RecordName::value(to_key(key))));
+        self.queue_for_upkeep(StoreChange::Removed(RecordName::value(to_key(key))));
         self.events.push(NodeEvent::RecordExpired { key: to_key(key), why: Some(reason) });
     }
 
@@ -510,7 +510,7 @@ impl RecordStore for Store {
             self.provider_keys.remove(key);
         }
         if *provider == self.me {
-            self.tell_upkeep(StoreChange::Removed(RecordName::provider(to_key(key))));
+            self.queue_for_upkeep(StoreChange::Removed(RecordName::provider(to_key(key))));
         }
         let reason = removal_reason(record.is_expired(Instant::now()));
         self.events.push(NodeEvent::ProviderExpired { key: to_key(key), peer: *provider, why: Some(reason) });

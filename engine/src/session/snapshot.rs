@@ -142,7 +142,9 @@ fn push_peer_events(peer: &Peer, events: &mut Vec<Event>) {
         PeerStatus::Known => {}
     }
 
-    events.extend(peer.is_excluded.then_some(Event::IpfsNode { peer: id, is_excluded: true }));
+    if peer.is_excluded {
+        events.push(Event::IpfsNode { peer: id, is_excluded: true });
+    }
     if let Some(agent) = &peer.agent {
         events.push(Event::Node(NodeEvent::Identified {
             peer: id,

@@ -518,7 +518,7 @@ impl Peers {
             peer.protocols = protocols.into_iter().take(MAX_PROTOCOLS).map(truncate_name).collect();
 
             // A peer that reports other ports at a host has been restarted. A dialed port may be a forwarded one.
-            let dialed = peer.addresses.first().filter(|_| peer.direction == Some(Direction::Out)).cloned();
+            let dialed = if peer.direction == Some(Direction::Out) { peer.addresses.first().cloned() } else { None };
             let has_host = |old: &Multiaddr| addresses.iter().any(|new| new.iter().next() == old.iter().next());
             peer.addresses.retain(|old| addresses.contains(old) || !has_host(old) || dialed.as_ref() == Some(old));
 

@@ -57,7 +57,7 @@ fn render_figure(scene: &Scene, width: u16, height: u16) -> Buffer {
     let Scene { state, ui, .. } = *scene;
     let mut has_replaced_lookup = false;
     render(width, height, |frame| has_replaced_lookup = draw(frame, scene).has_replaced_lookup);
-    let outdated_query = ui.followed_query(state).filter(|_| has_replaced_lookup);
+    let outdated_query = if has_replaced_lookup { ui.followed_query(state) } else { None };
     let shows_map = ui.top_page().is_none() && ui.pane() == Pane::Nodes && ui.nodes_view() == NodesView::Map;
 
     let mut buffer = render_cropped(Size::new(width, FIGURE_HEIGHT), |canvas, area| {

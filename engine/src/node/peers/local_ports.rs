@@ -27,7 +27,7 @@ pub(super) struct LocalPorts {
 struct Watch {
     socket: UdpSocket,
     connections: Vec<ConnectionId>,
-    /// Whether a byte has gone without a refusal. Until then, one proves nothing, because a proxy may refuse strangers.
+    /// Whether a byte has been accepted. Until then, a refusal proves nothing, because a proxy may refuse strangers.
     was_open: bool,
 }
 

@@ -64,6 +64,6 @@ impl Store {
 
         self.next_expiry = correct(self.next_expiry);
         self.has_changed = true;
-        self.tell_upkeep(StoreChange::Suspended(missed));
+        self.queue_for_upkeep(StoreChange::Suspended(missed));
     }
 }

@@ -113,7 +113,7 @@ impl Store {
         // This drops the key's value if it has expired.
         self.held_value(&to_key(&record.key));
         self.check_value(&record, Some(sender))?;
-        self.tell_upkeep(StoreChange::Received { record, sender });
+        self.queue_for_upkeep(StoreChange::Received { record, sender });
         Ok(())
     }
 }

@@ -50,7 +50,7 @@ pub(in crate::node) fn quic_socket_address(address: &Multiaddr) -> Option<Socket
 /// Returns the socket address of a QUIC address on this machine or a private network. Others are not sent stray bytes.
 fn probe_target(address: &Multiaddr) -> Option<SocketAddr> {
     let is_near = matches!(AddressScope::from_address(address)?, AddressScope::Machine | AddressScope::Private);
-    quic_socket_address(address).filter(|_| is_near)
+    if is_near { quic_socket_address(address) } else { None }
 }
 
 /// Sends one byte, which a QUIC server ignores, and waits for the socket to report an error.

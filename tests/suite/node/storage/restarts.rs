@@ -234,7 +234,8 @@ async fn saved_records_expire_as_they_were_saved() {
         node.wait_for_state(|state| state.records.len() == 3).await;
         for (_, record) in node.state.records.iter() {
             let remaining = record.expires_at.expect("the record expires").since(node.now());
-            assert!(remaining > ONE_HOUR && remaining <= RECORD_TTL, "{remaining:?} left");
+            assert!(remaining > ONE_HOUR, "{remaining:?} left");
+            assert!(remaining <= RECORD_TTL, "{remaining:?} left");
         }
         machine.stop(node).await;
     }

@@ -240,7 +240,7 @@ fn panes_show_a_key_as_the_cid_that_was_typed() {
 
 #[test]
 fn viewers_cost_little_memory_and_leave_no_thread_behind() {
-    const VIEWERS: usize = 30;
+    const VIEWER_COUNT: usize = 30;
     if !is_linux("/proc") {
         return;
     }
@@ -251,12 +251,12 @@ fn viewers_cost_little_memory_and_leave_no_thread_behind() {
     let threads_before = count_threads();
     let memory_before = process_resident_memory_kb(&pid);
 
-    let viewers = [(); VIEWERS].map(|()| UnixStream::connect(server.socket()).expect("failed to connect"));
+    let viewers = [(); VIEWER_COUNT].map(|()| UnixStream::connect(server.socket()).expect("failed to connect"));
     for viewer in &viewers {
         BufReader::new(viewer).read_line(&mut String::new()).expect("failed to read the first event");
     }
     let growth = process_resident_memory_kb(&pid).saturating_sub(memory_before);
-    assert!(growth < VIEWERS * 2_000, "{growth} kB for {VIEWERS} viewers");
+    assert!(growth < VIEWER_COUNT * 2_000, "{growth} kB for {VIEWER_COUNT} viewers");
 
     drop(viewers);
     wait_until(
