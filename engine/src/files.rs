@@ -6,7 +6,7 @@
 use std::{
     env,
     fs::{self, File, Metadata, OpenOptions},
-    io::{self, ErrorKind, Seek as _, SeekFrom, Write},
+    io::{self, BufWriter, ErrorKind, Seek as _, SeekFrom, Write},
     path::{Path, PathBuf},
     sync::atomic::{AtomicBool, Ordering},
     thread,
@@ -45,7 +45,7 @@ pub fn replace(path: &Path, contents: &[u8], mode: u32) -> io::Result<()> {
     let target = resolve_symlinks(path);
     let metadata = match fs::metadata(&target) {
         Ok(metadata) => metadata,
-        Err(error) if error.kind() == ErrorKind::NotFound => return write_atomically(&target, contents, mode, None),
+        Err(error) if error.kind() == ErrorKind::NotFound => return replace_by_rename(&target, contents, mode, None),
         Err(error) => return Err(error),
     };
 
@@ -57,7 +57,7 @@ pub fn replace(path: &Path, contents: &[u8], mode: u32) -> io::Result<()> {
     // A rename would bypass the permissions and locks of the file, so they are checked first.
     try_lock(&OpenOptions::new().write(true).open(&target)?)?;
 
-    if !has_multiple_links(&metadata) && write_atomically(&target, contents, mode, Some(&metadata)).is_ok() {
+    if !has_multiple_links(&metadata) && replace_by_rename(&target, contents, mode, Some(&metadata)).is_ok() {
         return Ok(());
     }
     overwrite_in_place(&target, contents)
@@ -265,7 +265,7 @@ fn is_descriptor_path(path: &Path) -> bool {
 }
 
 /// Writes a temporary file next to `path`, and renames it. It gets the owner and mode of the `existing` file, if any.
-fn write_atomically(path: &Path, contents: &[u8], mode: u32, existing: Option<&Metadata>) -> io::Result<()> {
+fn replace_by_rename(path: &Path, contents: &[u8], mode: u32, existing: Option<&Metadata>) -> io::Result<()> {
     let dir = path.parent().filter(|dir| !dir.as_os_str().is_empty()).unwrap_or(Path::new("."));
     // A missing directory is reported here, because the next error would name a temporary file unknown to the user.
     fs::metadata(dir)?;
@@ -275,17 +275,51 @@ fn write_atomically(path: &Path, contents: &[u8], mode: u32, existing: Option<&M
     builder.permissions(std::os::unix::fs::PermissionsExt::from_mode(mode));
     #[cfg(not(unix))]
     let _ = mode;
-    let mut temp_file = builder.prefix(".").suffix(".part").tempfile_in(dir).map_err(|error| error.kind())?;
+    let temp_file = builder.prefix(".").suffix(".part").tempfile_in(dir).map_err(|error| error.kind())?;
 
     if let Some(existing) = existing {
         copy_owner(existing, temp_file.as_file())?;
         temp_file.as_file().set_permissions(existing.permissions())?;
     }
 
-    temp_file.as_file_mut().write_all(contents)?;
+    let (file, temp_path) = temp_file.keep()?;
+    write_atomically(path, &temp_path, file, |file| file.write_all(contents))
+}
+
+/// Fills a temporary file, and renames it to `path`. After a crash, `path` has either its old or its new contents.
+pub(crate) fn write_atomically(
+    path: &Path,
+    temp_path: &Path,
+    temp_file: File,
+    write: impl FnOnce(&mut dyn Write) -> io::Result<()>,
+) -> io::Result<()> {
+    let mut writer = BufWriter::new(temp_file);
     // Some file systems only report a full disk when the file is synced.
-    sync(temp_file.as_file(), File::sync_all)?;
-    temp_file.persist(path).map_err(|error| error.error)?;
+    let written = write(&mut writer).and_then(|()| sync(&writer.into_inner()?, File::sync_all));
+    if let Err(error) = written.and_then(|()| fs::rename(temp_path, path)) {
+        // The disk may be full, so the space is released.
+        let _ = fs::remove_file(temp_path);
+        return Err(error);
+    }
+    sync_parent(path)
+}
+
+/// Makes the creation or renaming of `path` durable, if the file system supports syncing directories.
+#[cfg(unix)]
+pub(crate) fn sync_parent(path: &Path) -> io::Result<()> {
+    match File::open(path.with_file_name(".")).and_then(|dir| sync(&dir, File::sync_all)) {
+        // A directory may be writable without being readable.
+        Err(error) if error.kind() == ErrorKind::PermissionDenied => Ok(()),
+        // On macOS, this error has no `ErrorKind`.
+        Err(error) if rustix::io::Errno::from_io_error(&error) == Some(rustix::io::Errno::NOTSUP) => Ok(()),
+        Err(error) if matches!(error.kind(), ErrorKind::InvalidInput | ErrorKind::Unsupported) => Ok(()),
+        result => result,
+    }
+}
+
+#[cfg(not(unix))]
+#[expect(clippy::unnecessary_wraps, reason = "it can fail on Unix")]
+pub(crate) fn sync_parent(_path: &Path) -> io::Result<()> {
     Ok(())
 }
 

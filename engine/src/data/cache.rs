@@ -5,7 +5,7 @@
 
 use std::{
     fs::{self, File},
-    io::{self, BufRead as _, BufReader, BufWriter, ErrorKind, Read as _, Write as _},
+    io::{self, BufRead as _, BufReader, ErrorKind, Read as _, Write},
     marker::PhantomData,
     path::{Path, PathBuf},
     time::{Duration, SystemTime},
@@ -13,12 +13,11 @@ use std::{
 
 use serde::{Deserialize, Deserializer, Serialize, de::DeserializeOwned};
 
-use super::{back_up, display_path};
+use super::disk::{self, back_up, display_path, remove_if_present};
 use crate::{
     dht::{Digest, Multiaddr, PeerId, Stamp, Version, field, parse_address},
     encoding::MAX_LINE_BYTES,
     event::DataWarning,
-    files::{self, PRIVATE_FILE_MODE, WRITE_TIMEOUT},
     format::describe_io_error,
     time_of_day,
 };
@@ -158,39 +157,33 @@ impl<T: Serialize + DeserializeOwned> CacheFile<T> {
     /// # Errors
     /// Returns a warning if the file cannot be written, or if `entries` yields an error. The old file is then intact.
     pub fn write(&self, saved_at: SystemTime, entries: impl Iterator<Item = io::Result<T>>) -> Result<(), DataWarning> {
-        let next_path = self.path.with_extension("next");
-        self.replace(&next_path, saved_at, entries).map_err(|error| {
-            // The disk may be full, and the journal needs the space more.
-            let _ = fs::remove_file(&next_path);
-            DataWarning::CacheNotWritten { file: self.path.display().to_string(), reason: describe_io_error(&error) }
-        })
-    }
-
-    fn replace(
-        &self,
-        next_path: &Path,
-        saved_at: SystemTime,
-        entries: impl Iterator<Item = io::Result<T>>,
-    ) -> io::Result<()> {
-        // A process that was killed in this function may have left the temporary file behind.
-        remove_if_present(next_path)?;
         let mut entries = entries.peekable();
-        if entries.peek().is_none() {
-            return remove_if_present(&self.path);
-        }
-
-        let mut writer = BufWriter::new(files::open_append(next_path, PRIVATE_FILE_MODE, WRITE_TIMEOUT)?);
-        writer.write_all(header_line(saved_at)?.as_bytes())?;
-        for entry in entries {
-            let line = serde_json::to_string(&entry?)?;
-            // Only an abusive peer sends a key or a list of addresses that is too long to be read back.
-            if line.len() < MAX_LINE_BYTES {
-                writeln!(writer, "{line}")?;
-            }
-        }
-        files::sync(&writer.into_inner()?, File::sync_all)?;
-        fs::rename(next_path, &self.path)
+        let result = match entries.peek() {
+            Some(_) => disk::replace(&self.path, |file| write_entries(file, saved_at, entries)),
+            None => remove_if_present(&self.path),
+        };
+        result.map_err(|error| not_written(&self.path, &error))
     }
+}
+
+pub(super) fn write_entries(
+    file: &mut dyn Write,
+    saved_at: SystemTime,
+    entries: impl Iterator<Item = io::Result<impl Serialize>>,
+) -> io::Result<()> {
+    file.write_all(header_line(saved_at)?.as_bytes())?;
+    for entry in entries {
+        let line = serde_json::to_string(&entry?)?;
+        // Only an abusive peer sends a key or a list of addresses that is too long to be read back.
+        if line.len() < MAX_LINE_BYTES {
+            writeln!(file, "{line}")?;
+        }
+    }
+    Ok(())
+}
+
+pub(super) fn not_written(path: &Path, error: &io::Error) -> DataWarning {
+    DataWarning::CacheNotWritten { file: display_path(path), reason: describe_io_error(error) }
 }
 
 pub(super) fn header_line(saved_at: SystemTime) -> io::Result<String> {
@@ -225,13 +218,6 @@ fn open(path: &Path) -> Result<(BufReader<File>, SystemTime), ReadError> {
 fn read_line(reader: &mut BufReader<File>, line: &mut Vec<u8>) -> io::Result<usize> {
     line.clear();
     reader.take(MAX_LINE_BYTES as u64).read_until(b'\n', line)
-}
-
-pub(super) fn remove_if_present(path: &Path) -> io::Result<()> {
-    match fs::remove_file(path) {
-        Err(error) if error.kind() == ErrorKind::NotFound => Ok(()),
-        result => result,
-    }
 }
 
 #[cfg(test)]

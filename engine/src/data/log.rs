@@ -1,12 +1,17 @@
 //! The log of changes to the values that a node holds for other peers, since the last snapshot of them began.
 //!
-//! A change is written before the peer gets its confirmation, so it survives the end of the process. It is synced soon
-//! afterwards, by another thread. When a snapshot begins, the log is set aside, and it is deleted once that is complete.
+//! A change is written before the peer gets its confirmation, so it survives the end of the process. For `PUT_VALUE`,
+//! that rests on the order of events. kad queues its response at once, but the swarm first returns the report of the
+//! request, and only its next poll passes the response on. Whatever polls the swarm must therefore let upkeep store the
+//! received values after each event.
+//!
+//! Another thread syncs the log soon afterwards. When a snapshot begins, the log is set aside, and it is deleted once
+//! that is complete.
 
 use std::{
     collections::BTreeMap,
     fs::{self, File},
-    io::{self, Write as _},
+    io,
     path::{Path, PathBuf},
     sync::Arc,
     time::{Duration, SystemTime},
@@ -21,15 +26,14 @@ use tokio::{
 };
 
 use super::{
-    cache::{CacheFile, HeldContents, HeldRecord, SavedTombstone, header_line, remove_if_present},
-    display_path, sync_parent,
+    cache::{CacheFile, HeldContents, HeldRecord, SavedTombstone, header_line, not_written},
+    disk::{self, AppendFile, Durability, remove_if_present},
 };
 use crate::{
     dht::{Digest, Stamp, field},
     encoding::MAX_LINE_BYTES,
     event::DataWarning,
-    files::{self, PRIVATE_FILE_MODE, WRITE_TIMEOUT},
-    format::describe_io_error,
+    files::{self, sync_parent},
     time_of_day,
 };
 
@@ -99,7 +103,6 @@ pub(crate) struct Log {
     snapshot_path: PathBuf,
     /// The file is created by the first change.
     writer: Option<Writer>,
-    length: u64,
     /// The length above which a snapshot is due.
     limit: u64,
     /// Whether the last snapshot failed. The log then stops at its limit, so that it cannot fill the disk.
@@ -110,7 +113,7 @@ pub(crate) struct Log {
 impl Log {
     pub(super) fn new(path: PathBuf, old_path: PathBuf, snapshot_path: PathBuf) -> Self {
         let limit = file_length(&snapshot_path) + SLACK_BYTES;
-        Self { path, old_path, snapshot_path, writer: None, length: 0, limit, is_capped: false, failure: None }
+        Self { path, old_path, snapshot_path, writer: None, limit, is_capped: false, failure: None }
     }
 
     pub(crate) fn exists(&self) -> bool {
@@ -131,13 +134,12 @@ impl Log {
 
     /// Writes a change. A failure is left for [`Self::take_failure`], because the node goes on without the disk.
     pub(crate) fn append(&mut self, change: Change) {
-        if self.is_capped && self.length > self.limit {
+        if self.is_capped && self.length() > self.limit {
             return;
         }
         if let Err(error) = self.try_append(change) {
             self.writer = None;
-            let reason = describe_io_error(&error);
-            self.failure = Some(DataWarning::CacheNotWritten { file: display_path(&self.path), reason });
+            self.failure = Some(not_written(&self.path, &error));
         }
     }
 
@@ -149,24 +151,20 @@ impl Log {
             return Ok(());
         }
 
-        if self.writer.is_none() {
-            self.length = file_length(&self.path);
-        }
         let writer = self.writer.take().map_or_else(|| Writer::open(&self.path), Ok)?;
         let writer = self.writer.insert(writer);
-        if self.length == 0 {
+        if writer.file.length() == 0 {
             text.insert_str(0, &header_line(at)?);
         }
-        if free_bytes(&writer.file).is_some_and(|free| free < text.len() as u64 + RESERVED_BYTES) {
+        if free_bytes(&self.path).is_some_and(|free| free < text.len() as u64 + RESERVED_BYTES) {
             return Err(io::ErrorKind::StorageFull.into());
         }
-        if let Err(error) = writer.file.as_ref().write_all(text.as_bytes()) {
-            // Otherwise the next line would be appended to a fragment of this one.
-            writer.file.set_len(self.length)?;
-            return Err(error);
-        }
-        self.length += text.len() as u64;
+        writer.file.append(text.as_bytes(), Durability::Buffered)?;
         writer.request_sync()
+    }
+
+    fn length(&self) -> u64 {
+        self.writer.as_ref().map_or(0, |writer| writer.file.length())
     }
 
     pub(crate) fn take_failure(&mut self) -> Option<DataWarning> {
@@ -174,7 +172,7 @@ impl Log {
     }
 
     pub(crate) fn needs_snapshot(&self) -> bool {
-        self.length > self.limit && !self.is_capped
+        self.length() > self.limit && !self.is_capped
     }
 
     /// Sets the log aside because a snapshot begins, and returns the path to [`retire`] once that is complete.
@@ -183,7 +181,6 @@ impl Log {
     pub(crate) fn rotate(&mut self) -> PathBuf {
         if !self.old_path.exists() && fs::rename(&self.path, &self.old_path).is_ok() {
             self.writer = None;
-            self.length = 0;
         }
         self.old_path.clone()
     }
@@ -198,21 +195,21 @@ impl Log {
 pub(crate) fn retire(path: &Path) -> Result<(), DataWarning> {
     // The name of the snapshot must reach the disk first.
     let result = sync_parent(path).and_then(|()| remove_if_present(path));
-    result.map_err(|error| DataWarning::CacheNotWritten { file: display_path(path), reason: describe_io_error(&error) })
+    result.map_err(|error| not_written(path, &error))
 }
 
 /// An open log, and the task that syncs it. The task finishes its work when the writer is dropped.
 struct Writer {
-    file: Arc<File>,
+    file: AppendFile,
     sync_requests: mpsc::Sender<()>,
     sync_task: JoinHandle<io::Result<()>>,
 }
 
 impl Writer {
     fn open(path: &Path) -> io::Result<Self> {
-        let file = Arc::new(files::open_append(path, PRIVATE_FILE_MODE, WRITE_TIMEOUT)?);
+        let mut file = AppendFile::open(path)?;
         let (sync_requests, receiver) = mpsc::channel(1);
-        let sync_task = tokio::spawn(keep_synced(file.clone(), path.to_owned(), receiver));
+        let sync_task = tokio::spawn(keep_synced(file.handle()?, path.to_owned(), receiver));
         Ok(Self { file, sync_requests, sync_task })
     }
 
@@ -236,14 +233,14 @@ async fn keep_synced(file: Arc<File>, path: PathBuf, mut requests: mpsc::Receive
 }
 
 #[cfg(unix)]
-fn free_bytes(file: &File) -> Option<u64> {
+fn free_bytes(path: &Path) -> Option<u64> {
     // Some file systems report no size at all.
-    let stats = rustix::fs::fstatvfs(file).ok().filter(|stats| stats.f_blocks > 0)?;
+    let stats = rustix::fs::statvfs(path.with_file_name(".")).ok().filter(|stats| stats.f_blocks > 0)?;
     Some(stats.f_bavail.saturating_mul(stats.f_frsize))
 }
 
 #[cfg(not(unix))]
-fn free_bytes(_: &File) -> Option<u64> {
+fn free_bytes(_: &Path) -> Option<u64> {
     None
 }
 
@@ -257,7 +254,7 @@ fn drop_torn_line(path: &Path) -> io::Result<()> {
         return Ok(());
     }
     match fs::read(path)?.iter().rposition(|byte| *byte == b'\n') {
-        Some(end) => File::options().write(true).open(path)?.set_len(end as u64 + 1),
+        Some(end) => disk::truncate(path, end as u64 + 1),
         None => fs::remove_file(path),
     }
 }
@@ -292,7 +289,7 @@ mod tests {
         let dir = tempfile::tempdir().expect("a temporary directory");
         let mut log = log_in(dir.path());
         log.append(stored("a", 1, b"x"));
-        let first_length = log.length;
+        let first_length = log.length();
         log.append(stored("b", 2, b"x"));
         let text = fs::read(&log.path).expect("the file exists");
 

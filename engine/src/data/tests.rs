@@ -1,6 +1,8 @@
 //! Tests that the data directory survives kills, damage, outside edits and growth.
 
-use super::*;
+use std::fs;
+
+use super::{journal::COMPACTION_SLACK_BYTES, *};
 
 fn local_peer() -> PeerId {
     PeerId::from_bytes(&[0, 1, 2]).expect("an identity multihash")
@@ -340,7 +342,8 @@ fn version_1_is_read() {
     );
 
     for (kind, unix_seconds) in [(RecordKind::Value, 1_767_225_600), (RecordKind::Provider, 1_767_312_000)] {
-        let publication = data.records.get(kind, &greeting).and_then(|record| record.publication).expect("was sent");
+        let publication =
+            data.journal.records().get(kind, &greeting).and_then(|record| record.publication).expect("was sent");
         assert_eq!(publication.unix_seconds, unix_seconds);
         assert_eq!(publication.publisher, local_peer());
     }
