@@ -264,7 +264,8 @@ fn read(file: File) -> io::Result<Option<JournalContents>> {
                 contents.records.apply(entry);
             }
             // The process was killed while writing this last line, so no command has reported the change as done.
-            Err(_) if !is_first_line && !has_newline && reader.fill_buf()?.is_empty() => {}
+            // A NUL byte, in contrast, stands for lines that the disk has lost.
+            Err(_) if !is_first_line && !has_newline && !line.contains(&0) && reader.fill_buf()?.is_empty() => {}
             Err(_) => {
                 contents.first_damaged_line.get_or_insert(line_number);
             }

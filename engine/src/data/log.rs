@@ -11,7 +11,7 @@
 use std::{
     collections::BTreeMap,
     fs::{self, File},
-    io,
+    io::{self, Read as _, Seek as _, SeekFrom},
     path::{Path, PathBuf},
     sync::Arc,
     time::{Duration, SystemTime},
@@ -208,6 +208,9 @@ struct Writer {
 impl Writer {
     fn open(path: &Path) -> io::Result<Self> {
         let mut file = AppendFile::open(path)?;
+        if file.length() > 0 && !ends_in_newline(path)? {
+            file.append(b"\n", Durability::Buffered)?;
+        }
         let (sync_requests, receiver) = mpsc::channel(1);
         let sync_task = tokio::spawn(keep_synced(file.handle()?, path.to_owned(), receiver));
         Ok(Self { file, sync_requests, sync_task })
@@ -249,14 +252,26 @@ fn file_length(path: &Path) -> u64 {
 }
 
 /// Removes the line that a process was killed in. No peer has had a confirmation of it.
+///
+/// An end with a NUL byte stays, to be reported as damage. It stands for lines that the disk has lost.
 fn drop_torn_line(path: &Path) -> io::Result<()> {
     if !path.is_file() {
         return Ok(());
     }
-    match fs::read(path)?.iter().rposition(|byte| *byte == b'\n') {
+    let text = fs::read(path)?;
+    match text.iter().rposition(|byte| matches!(byte, b'\n' | 0)) {
+        Some(end) if text[end] == 0 => Ok(()),
         Some(end) => disk::truncate(path, end as u64 + 1),
         None => fs::remove_file(path),
     }
+}
+
+fn ends_in_newline(path: &Path) -> io::Result<bool> {
+    let mut file = File::open(path)?;
+    let mut last = [0];
+    file.seek(SeekFrom::End(-1))?;
+    file.read_exact(&mut last)?;
+    Ok(last == *b"\n")
 }
 
 #[cfg(test)]

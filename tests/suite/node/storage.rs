@@ -3,6 +3,7 @@
 mod churn;
 mod crashes;
 mod data_dir;
+mod faults;
 mod providers;
 mod restarts;
 mod unsent;

@@ -91,7 +91,7 @@ impl Machine {
     }
 }
 
-fn find_file(dir: &Path, prefix: &str) -> Option<PathBuf> {
+pub(super) fn find_file(dir: &Path, prefix: &str) -> Option<PathBuf> {
     let mut paths = fs::read_dir(dir).ok()?.filter_map(|entry| Some(entry.ok()?.path()));
     paths.find(|path| {
         let has_prefix = path.file_name().is_some_and(|name| name.to_string_lossy().starts_with(prefix));
