@@ -23,7 +23,7 @@ use kadscope_engine::{
     data,
     dht::{Failure, Timestamp, plain_error_message},
     format::describe_io_error,
-    node::{ExitControl, ExitWait, MAX_PEER_WAIT},
+    node::{self, ExitControl, ExitWait, MAX_PEER_WAIT},
     recording::OpenError,
     session::{self, Hub, RecordingOptions, Session, Signal, StopWork},
 };
@@ -123,7 +123,10 @@ pub enum Error {
 impl Error {
     pub fn exit_code(&self) -> u8 {
         match self {
-            Self::Io(_) | Self::OutputClosed | Self::Stdout(_) => 1,
+            Self::Io(_)
+            | Self::OutputClosed
+            | Self::Stdout(_)
+            | Self::Session(session::Error::Network(node::Error::Unsaved)) => 1,
             Self::Session(_) => 3,
             // Rust programs exit with this code when their main thread panics.
             Self::Panicked => 101,

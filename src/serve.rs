@@ -59,7 +59,7 @@ pub struct Config {
 /// Runs a node until a signal arrives, and returns that signal.
 ///
 /// # Errors
-/// Returns an error if the service cannot start, or if the node stops on its own.
+/// Returns an error if the service cannot start, if the node stops on its own, or if it cannot save a change.
 pub async fn run(config: Config) -> Result<Signal, Error> {
     let Config { session, record, socket: socket_path, read_only, metrics, certificates } = config;
     let (stop_signal, mut hangups) = session::service_shutdown_signal()?;
@@ -135,11 +135,11 @@ pub async fn run(config: Config) -> Result<Signal, Error> {
         }
     };
 
-    // Dropping the command sender stops the node. Errors no longer matter, because the service ends in any case.
+    // Dropping the command sender stops the node.
     drop(controller);
-    let _ = lifecycle::finish_session(task, &hub).await;
+    let result = lifecycle::finish_session(task, &hub).await;
     notices.log_new(&observed);
-    Ok(signal)
+    result.map(|()| signal)
 }
 
 fn bind_socket(path: &Path) -> Result<Socket, Error> {

@@ -5,13 +5,14 @@
 //! request, and only its next poll passes the response on. Whatever polls the swarm must therefore let upkeep store the
 //! received values after each event.
 //!
-//! Another thread syncs the log soon afterwards. When a snapshot begins, the log is set aside, and it is deleted once
-//! that is complete.
+//! Another thread syncs the log soon afterwards. A complete snapshot retires every line that was written before it
+//! began. Those lines are normally set aside as a whole file when it begins.
 
 use std::{
     collections::BTreeMap,
     fs::{self, File},
     io::{self, Read as _, Seek as _, SeekFrom},
+    mem,
     path::{Path, PathBuf},
     sync::Arc,
     time::{Duration, SystemTime},
@@ -41,7 +42,7 @@ use crate::{
 const SYNC_DELAY: Duration = Duration::from_millis(500);
 /// By how much the log may exceed the snapshot before a new one is due.
 const SLACK_BYTES: u64 = 4 * 1024 * 1024;
-/// The log leaves this much of the disk to the node's own records.
+/// The log takes no line while the disk has less room than this, which is left to the node's own records.
 const RESERVED_BYTES: u64 = 256 * 1024;
 
 #[derive(Serialize, Deserialize)]
@@ -107,13 +108,15 @@ pub(crate) struct Log {
     limit: u64,
     /// Whether the last snapshot failed. The log then stops at its limit, so that it cannot fill the disk.
     is_capped: bool,
+    /// The length of the lines that precede the running snapshot, and could not be set aside.
+    covered_length: u64,
     failure: Option<DataWarning>,
 }
 
 impl Log {
     pub(super) fn new(path: PathBuf, old_path: PathBuf, snapshot_path: PathBuf) -> Self {
         let limit = file_length(&snapshot_path) + SLACK_BYTES;
-        Self { path, old_path, snapshot_path, writer: None, limit, is_capped: false, failure: None }
+        Self { path, old_path, snapshot_path, writer: None, limit, is_capped: false, covered_length: 0, failure: None }
     }
 
     pub(crate) fn exists(&self) -> bool {
@@ -132,15 +135,25 @@ impl Log {
         results.into_iter().filter_map(Result::err).collect()
     }
 
-    /// Writes a change. A failure is left for [`Self::take_failure`], because the node goes on without the disk.
-    pub(crate) fn append(&mut self, change: Change) {
-        if self.is_capped && self.length() > self.limit {
-            return;
+    /// Returns whether a change can be expected to fit. If not, the reason is left for [`Self::take_failure`].
+    pub(crate) fn has_room(&mut self) -> bool {
+        let is_at_limit = self.is_capped && file_length(&self.path) > self.limit;
+        let is_disk_full = free_bytes(&self.path).is_some_and(|free| free < RESERVED_BYTES);
+        if is_disk_full {
+            self.failure = Some(not_written(&self.path, &io::ErrorKind::StorageFull.into()));
         }
-        if let Err(error) = self.try_append(change) {
-            self.writer = None;
-            self.failure = Some(not_written(&self.path, &error));
+        !is_at_limit && !is_disk_full
+    }
+
+    /// Writes a change, and returns whether that has worked. A failure is left for [`Self::take_failure`].
+    pub(crate) fn append(&mut self, change: Change) -> bool {
+        if !self.has_room() {
+            return false;
         }
+        let Err(error) = self.try_append(change) else { return true };
+        self.writer = None;
+        self.failure = Some(not_written(&self.path, &error));
+        false
     }
 
     fn try_append(&mut self, change: Change) -> io::Result<()> {
@@ -155,9 +168,6 @@ impl Log {
         let writer = self.writer.insert(writer);
         if writer.file.length() == 0 {
             text.insert_str(0, &header_line(at)?);
-        }
-        if free_bytes(&self.path).is_some_and(|free| free < text.len() as u64 + RESERVED_BYTES) {
-            return Err(io::ErrorKind::StorageFull.into());
         }
         writer.file.append(text.as_bytes(), Durability::Buffered)?;
         writer.request_sync()
@@ -177,23 +187,44 @@ impl Log {
 
     /// Sets the log aside because a snapshot begins, and returns the path to [`retire`] once that is complete.
     ///
-    /// If an earlier snapshot has failed, its log is still there, and this one has to wait for the next.
+    /// If an earlier snapshot has failed, its log is still there. The lines then stay for [`Self::drop_covered_lines`].
     pub(crate) fn rotate(&mut self) -> PathBuf {
         if !self.old_path.exists() && fs::rename(&self.path, &self.old_path).is_ok() {
             self.writer = None;
         }
+        self.covered_length = file_length(&self.path);
         self.old_path.clone()
     }
 
-    pub(crate) fn on_snapshot_finished(&mut self, is_complete: bool) {
-        self.is_capped = !is_complete;
+    /// Handles the end of a snapshot. Returns an error unless the snapshot is complete, and has retired its lines.
+    pub(crate) fn on_snapshot_finished(&mut self, result: Result<(), DataWarning>) -> Result<(), DataWarning> {
+        let result = result.and_then(|()| self.drop_covered_lines().map_err(|error| not_written(&self.path, &error)));
+        self.is_capped = result.is_err();
         self.limit = file_length(&self.snapshot_path) + SLACK_BYTES;
+        result
+    }
+
+    fn drop_covered_lines(&mut self) -> io::Result<()> {
+        let start = mem::take(&mut self.covered_length);
+        if start == 0 {
+            return Ok(());
+        }
+        self.writer = None;
+        if start >= file_length(&self.path) {
+            return remove_if_present(&self.path);
+        }
+        let mut later_lines = File::open(&self.path)?;
+        later_lines.seek(SeekFrom::Start(start))?;
+        disk::replace(&self.path, move |file| {
+            file.write_all(header_line(time_of_day::now())?.as_bytes())?;
+            io::copy(&mut later_lines, file).map(drop)
+        })
     }
 }
 
 /// Deletes a log that a complete snapshot contains. This blocks the thread.
 pub(crate) fn retire(path: &Path) -> Result<(), DataWarning> {
-    // The name of the snapshot must reach the disk first.
+    // An empty snapshot is a deleted file, and that deletion must reach the disk first.
     let result = sync_parent(path).and_then(|()| remove_if_present(path));
     result.map_err(|error| not_written(path, &error))
 }
@@ -289,6 +320,10 @@ mod tests {
         Change::Stored(HeldRecord { key: key.into(), expires_in: Duration::from_secs(60), contents })
     }
 
+    fn failure() -> DataWarning {
+        not_written(Path::new("snapshot.jsonl"), &io::ErrorKind::StorageFull.into())
+    }
+
     /// Returns the versions of the values that a restart would find.
     fn replay(log: &Log) -> Vec<u64> {
         let mut changes = LatestChanges::default();
@@ -347,6 +382,23 @@ mod tests {
     }
 
     #[tokio::test]
+    async fn snapshot_after_a_failed_one_retires_only_the_lines_before_it() {
+        let dir = tempfile::tempdir().expect("a temporary directory");
+        let mut log = log_in(dir.path());
+        log.append(stored("a", 1, b"x"));
+        log.rotate();
+        assert_eq!(log.on_snapshot_finished(Err(failure())), Err(failure()));
+
+        log.append(stored("b", 2, b"x"));
+        let old_log = log.rotate();
+        log.append(stored("c", 3, b"x"));
+        assert_eq!(replay(&log), [1, 2, 3]);
+        assert_eq!(log.on_snapshot_finished(retire(&old_log)), Ok(()));
+        log.append(stored("d", 4, b"x"));
+        assert_eq!(replay(&log), [3, 4]);
+    }
+
+    #[tokio::test]
     async fn log_is_bounded_even_if_snapshots_fail() {
         let dir = tempfile::tempdir().expect("a temporary directory");
         let mut log = log_in(dir.path());
@@ -355,7 +407,7 @@ mod tests {
             log.append(stored("a", version, &value));
             if log.needs_snapshot() {
                 log.rotate();
-                log.on_snapshot_finished(false);
+                let _ = log.on_snapshot_finished(Err(failure()));
             }
         }
         assert!(file_length(&log.path) + file_length(&log.old_path) < 3 * SLACK_BYTES);

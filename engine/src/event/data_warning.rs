@@ -69,8 +69,8 @@ pub enum DataWarning {
     CacheUnreadable { file: String, reason: String, aside: Option<String> },
     /// A file with other peers' records or with known peers cannot be written.
     #[error(
-        "cannot write {file}: {reason}. Until that is fixed, a restart may lose known peers and the records that this \
-         node holds for them"
+        "cannot write {file}: {reason}. Until that is fixed, this node may decline new values, and a restart may lose \
+         known peers and their latest records"
     )]
     #[strum(serialize = "cache_not_written")]
     CacheNotWritten { file: String, reason: String },

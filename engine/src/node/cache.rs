@@ -16,7 +16,7 @@ use tokio::{
     time::sleep_until,
 };
 
-use super::{Config, context::Context, peers::Peers};
+use super::{Config, Error, context::Context, peers::Peers};
 use crate::{
     data::{
         SharedDataDir,
@@ -47,6 +47,8 @@ pub(super) struct Cache {
     is_stale: bool,
     /// Whether the user has been told about a problem, and no save has succeeded since.
     has_warned: bool,
+    /// Whether a change from before the last save is in neither the snapshot nor the log.
+    has_unsaved_change: bool,
     next_save_at: tokio::time::Instant,
     running_save: Option<Save>,
 }
@@ -58,7 +60,14 @@ struct Save {
     keys: Vec<(RecordKind, RecordKey)>,
     /// The channel to the writing thread, or `None` once it has received everything.
     batches: Option<mpsc::Sender<Batch>>,
-    writer: JoinHandle<Result<(), DataWarning>>,
+    writer: JoinHandle<SaveResults>,
+}
+
+/// What has become of each part of a save. A part that was not written is `None`.
+#[derive(Default)]
+pub(super) struct SaveResults {
+    peers: Option<Result<(), DataWarning>>,
+    records: Option<Result<(), DataWarning>>,
 }
 
 /// A message to the writing thread. If the channel closes before `End`, the old file is kept.
@@ -71,7 +80,7 @@ pub(super) enum Batch {
 pub(super) enum CacheEvent {
     SaveDue,
     WriterReady(OwnedPermit<Batch>),
-    SaveFinished(Result<(), DataWarning>),
+    SaveFinished(SaveResults),
 }
 
 impl Cache {
@@ -89,6 +98,7 @@ impl Cache {
             saved_peers: Vec::new(),
             is_stale: false,
             has_warned: false,
+            has_unsaved_change: false,
             next_save_at: tokio::time::Instant::now() + SAVE_INTERVAL,
             running_save: None,
         })
@@ -152,19 +162,19 @@ impl Cache {
             return CacheEvent::WriterReady(permit);
         }
         // The task fails only if the runtime is shutting down, or after a panic, which has been reported.
-        CacheEvent::SaveFinished((&mut save.writer).await.unwrap_or(Ok(())))
+        CacheEvent::SaveFinished((&mut save.writer).await.unwrap_or_default())
     }
 
     pub(super) fn on_event(&mut self, ctx: &mut Context, peers: &mut Peers, event: CacheEvent) {
         match event {
             CacheEvent::SaveDue => self.start_save(ctx, peers),
             CacheEvent::WriterReady(permit) => self.send_batch(ctx, permit),
-            CacheEvent::SaveFinished(result) => self.on_save_finished(ctx, result),
+            CacheEvent::SaveFinished(results) => self.on_save_finished(ctx, results),
         }
     }
 
-    /// Saves everything before the node stops.
-    pub(super) async fn save_all(&mut self, ctx: &mut Context, peers: &mut Peers) {
+    /// Saves everything before the node stops. Returns an error if a change is lost.
+    pub(super) async fn save_all(&mut self, ctx: &mut Context, peers: &mut Peers) -> Result<(), Error> {
         self.check_log(ctx);
         // A running save may lack the latest changes, so it is abandoned.
         if let Some(Save { batches, writer, .. }) = self.running_save.take() {
@@ -179,6 +189,7 @@ impl Cache {
             let event = self.next_event().await;
             self.on_event(ctx, peers, event);
         }
+        if self.has_unsaved_change { Err(Error::Unsaved) } else { Ok(()) }
     }
 
     /// Starts to write the files whose contents have changed.
@@ -191,6 +202,7 @@ impl Cache {
             return;
         }
         self.saved_peers.clone_from(&known_peers);
+        self.has_unsaved_change |= ctx.kad().store_mut().take_has_unlogged_change();
 
         let (sender, receiver) = mpsc::channel(MAX_QUEUED_BATCHES);
         let records_file = self.records_file.clone();
@@ -203,14 +215,14 @@ impl Cache {
         let writer = spawn_blocking(move || {
             // The directory must stay locked while this thread writes to it.
             let _data = data;
-            let peers_result =
-                if writes_peers { peers_file.write(saved_at, known_peers.into_iter().map(Ok)) } else { Ok(()) };
-            if let Some(old_log) = old_log {
-                records_file.write(saved_at, receive_records(receiver))?;
-                tombstones_file.write(saved_at, tombstones.into_iter().map(Ok))?;
-                log::retire(&old_log)?;
+            SaveResults {
+                peers: writes_peers.then(|| peers_file.write(saved_at, known_peers.into_iter().map(Ok))),
+                records: old_log.map(|old_log| {
+                    records_file.write(saved_at, receive_records(receiver))?;
+                    tombstones_file.write(saved_at, tombstones.into_iter().map(Ok))?;
+                    log::retire(&old_log)
+                }),
             }
-            peers_result
         });
 
         let keys = if writes_records { ctx.kad().store_mut().held_keys() } else { Vec::new() };
@@ -232,12 +244,15 @@ impl Cache {
         permit.send(Batch::Records(records.collect()));
     }
 
-    fn on_save_finished(&mut self, ctx: &mut Context, result: Result<(), DataWarning>) {
+    fn on_save_finished(&mut self, ctx: &mut Context, results: SaveResults) {
         self.running_save = None;
-        self.is_stale = result.is_err();
-        if let Some(log) = ctx.kad().store_mut().log_mut() {
-            log.on_snapshot_finished(result.is_ok());
+        let mut result = Ok(());
+        if let Some((log, written)) = ctx.kad().store_mut().log_mut().zip(results.records) {
+            result = log.on_snapshot_finished(written);
+            self.has_unsaved_change &= result.is_err();
         }
+        let result = result.and(results.peers.unwrap_or(Ok(())));
+        self.is_stale = result.is_err();
         match result {
             Ok(()) => self.has_warned = false,
             Err(warning) => self.warn_once(ctx, warning),

@@ -1,16 +1,18 @@
-//! The errors that keep a node from starting.
+//! The errors with which a node ends.
 
 use std::io;
 
 use crate::{dht::Multiaddr, format::describe_io_error};
 
-/// The reason why a node could not start.
+/// The reason why a node could not start, or could not stop without a loss.
 #[derive(Debug, thiserror::Error)]
 pub enum Error {
     #[error("cannot listen on {address}: {reason}")]
     Listen { address: Multiaddr, reason: ListenFailure },
     #[error("the node cannot start: {}", describe_io_error(.0))]
     Start(#[from] io::Error),
+    #[error("the data directory cannot be written, so the latest changes to the records of peers are lost")]
+    Unsaved,
 }
 
 /// The reason why a node cannot listen on an address.

@@ -9,7 +9,9 @@ use tokio::{
     time::{Instant, sleep_until, timeout_at},
 };
 
-use super::{ExitWait, MAX_PEER_WAIT, Node, behaviour::BehaviourEvent, round_trips::Wait, upkeep::HANDOVER_TIMEOUT};
+use super::{
+    Error, ExitWait, MAX_PEER_WAIT, Node, behaviour::BehaviourEvent, round_trips::Wait, upkeep::HANDOVER_TIMEOUT,
+};
 use crate::{
     dht::{Key, Mode, Multiaddr, PeerId},
     event::Warning,
@@ -24,7 +26,7 @@ pub(super) const FLUSH_TIME: Duration = Duration::from_millis(20);
 
 impl Node {
     /// Prepares a regular node for its exit. A demo node that is killed stops at once instead.
-    pub(super) async fn leave(&mut self) {
+    pub(super) async fn leave(&mut self) -> Result<(), Error> {
         let control = self.ctx.config.exit_control.clone();
         // All waits share one limit, so that the save starts before `docker stop` kills the process after 10 seconds.
         let limit = Instant::now() + MAX_PEER_WAIT;
@@ -49,8 +51,9 @@ impl Node {
 
         self.queries.report_remaining_values(&mut self.ctx);
         self.report_unread_announcements();
-        if let Some(cache) = &mut self.cache {
-            cache.save_all(&mut self.ctx, &mut self.peers).await;
+        match &mut self.cache {
+            Some(cache) => cache.save_all(&mut self.ctx, &mut self.peers).await,
+            None => Ok(()),
         }
     }
 

@@ -2,7 +2,8 @@
 //! not report these changes itself.
 //!
 //! If the node has a data directory, changes to its own records are written there before the command continues. So
-//! are changes to the values of peers, before they are confirmed.
+//! are changes to the values of peers, before they are confirmed. If that fails, a kadscope's new value is declined.
+//! Other programs do not check whether a value was stored, so theirs are served from memory.
 
 mod capacity;
 mod expiry;
@@ -81,6 +82,8 @@ struct UpkeepState {
     tombstones: Tombstones,
     /// When the restored records of other peers were saved.
     saved_at: Option<Version>,
+    /// The connected peers that are known not to be kadscope nodes.
+    other_programs: HashSet<PeerId>,
 }
 
 impl RecordRules {
@@ -128,6 +131,8 @@ pub(super) struct Store {
     write_error: Option<io::Error>,
     /// Whether a record has been added, renewed or removed since the store was last saved.
     has_changed: bool,
+    /// Whether the log lacks such a change.
+    has_unlogged_change: bool,
 }
 
 impl Store {
@@ -146,6 +151,7 @@ impl Store {
             Box::new(UpkeepState {
                 changes: Vec::new(),
                 saved_at: None,
+                other_programs: HashSet::new(),
                 suspend_detector: SuspendDetector::new(),
                 tombstones: Tombstones::new(config.max_records),
             })
@@ -170,6 +176,7 @@ impl Store {
             log: None,
             write_error: None,
             has_changed: false,
+            has_unlogged_change: false,
         };
 
         if let Some(data) = &config.data {
@@ -251,23 +258,16 @@ impl Store {
     /// Stores a value regardless of what it replaces.
     fn insert(&mut self, record: Record, info: ValueInfo) -> Result<()> {
         self.check_value(&record, info.sender())?;
-        let key = record.key.clone();
-        let previous = self.memory.get(&key);
-        let replaces =
-            previous.as_ref().is_some_and(|old| old.value != record.value || old.publisher != record.publisher);
-        // Only a failed write to the data directory requires a rollback.
-        let rollback = if self.data.is_some() { previous.map(Cow::into_owned) } else { None };
-        let report = describe_record(&record, info.sender());
-        self.track_expiry(record.expires);
-
-        self.memory.put(record)?;
-        if !self.persist_value(&key, &info) {
-            self.memory.remove(&key);
-            if let Some(previous) = rollback {
-                self.memory.put(previous)?;
-            }
+        if !self.persist_value(&record, &info) {
             return Err(Error::MaxRecords);
         }
+
+        let key = record.key.clone();
+        let previous = self.memory.get(&key);
+        let replaces = previous.is_some_and(|old| old.value != record.value || old.publisher != record.publisher);
+        let report = describe_record(&record, info.sender());
+        self.track_expiry(record.expires);
+        self.memory.put(record)?;
 
         self.has_changed = true;
         if replaces {
@@ -303,25 +303,27 @@ impl Store {
         self.write_error.is_none()
     }
 
-    /// Updates the data directory for a newly stored value. Returns `false` if this node's own value could not be
-    /// written.
-    fn persist_value(&mut self, key: &RecordKey, info: &ValueInfo) -> bool {
-        let Some(record) = self.memory.get(key).filter(|_| self.data.is_some()).map(Cow::into_owned) else {
-            return true;
-        };
-        self.log_value(&record, info);
-        let key = to_key(key);
-        self.persist(|data| match info.role {
-            Role::Own => data.put(&key, &record.value, info.stamp.version),
-            Role::Outdated => Ok(()),
-            Role::Replica { .. } => {
-                // A different value from another peer replaces this node's own. An equal one is just a copy of it.
-                if data.value(&key).is_some_and(|own| own != record.value) {
-                    let _ = data.remove(RecordKind::Value, &key);
+    /// Writes a value to the data directory, if there is one. Returns `false` if the value must not be stored.
+    fn persist_value(&mut self, record: &Record, info: &ValueInfo) -> bool {
+        let key = to_key(&record.key);
+        match info.role {
+            Role::Own => self.persist(|data| data.put(&key, &record.value, info.stamp.version)),
+            Role::Outdated => true,
+            Role::Replica { sender } => {
+                let is_required = self.must_be_saved(record, &sender);
+                if !self.log_value(record, info) {
+                    if is_required {
+                        return false;
+                    }
+                    self.has_unlogged_change = true;
                 }
-                Ok(())
+
+                let Some(mut data) = self.data.as_ref().map(|data| data.lock()) else { return true };
+                // A different value from another peer replaces this node's own. An equal one is just a copy of it.
+                let replaces_own = data.value(&key).is_some_and(|own| own != record.value);
+                !replaces_own || data.remove(RecordKind::Value, &key).is_ok() || !is_required
             }
-        })
+        }
     }
 
     /// Returns the events since the last call.
@@ -481,6 +483,7 @@ impl RecordStore for Store {
         }
 
         self.has_changed = true;
+        self.has_unlogged_change |= record.provider != self.me;
         self.provider_keys.insert(key);
         self.track_expiry(record.expires);
         self.events.push(NodeEvent::ProviderAdded(Box::new(stored::from_provider_record(&record, self.requester))));

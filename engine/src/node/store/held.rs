@@ -14,7 +14,10 @@ use crate::{
         cache::{HeldContents, HeldRecord, SavedPeer, SavedTombstone},
         log::{Change, Log},
     },
-    dht::{Digest, NodeEvent, RECORD_TTL, RecordOrigin, RemovalReason, Stamp, StoredProvider, StoredRecord, Version},
+    dht::{
+        Digest, NodeEvent, PeerId, RECORD_TTL, RecordOrigin, RemovalReason, Stamp, StoredProvider, StoredRecord,
+        Version,
+    },
     event::RecordKind,
     time_of_day,
 };
@@ -28,25 +31,37 @@ impl Store {
         self.log.as_deref_mut()
     }
 
-    pub(super) fn log_value(&mut self, record: &Record, info: &ValueInfo) {
-        if let Some(log) = &mut self.log
-            && let Some(held) = to_held_value(record, info, Instant::now())
-        {
-            log.append(Change::Stored(held));
+    pub(in crate::node) fn on_other_program(&mut self, peer: PeerId) {
+        if let Some(upkeep) = &mut self.upkeep {
+            upkeep.other_programs.insert(peer);
         }
+    }
+
+    /// Returns whether a peer's value is declined if it cannot be written.
+    pub(super) fn must_be_saved(&self, record: &Record, sender: &PeerId) -> bool {
+        let is_renewal = self.memory.get(&record.key).is_some_and(|held| held.value == record.value);
+        !is_renewal && self.upkeep.as_ref().is_some_and(|upkeep| !upkeep.other_programs.contains(sender))
+    }
+
+    /// Returns `false` if the log has failed to take a value.
+    pub(super) fn log_value(&mut self, record: &Record, info: &ValueInfo) -> bool {
+        let Some(log) = &mut self.log else { return true };
+        to_held_value(record, info, Instant::now()).is_none_or(|held| log.append(Change::Stored(held)))
     }
 
     pub(super) fn log_removal(&mut self, key: &RecordKey, stamp: Stamp, reason: RemovalReason) {
         let expires_in = self.tombstone_ttl();
-        if let Some(log) = &mut self.log {
-            let was_removed = reason == RemovalReason::Removed;
-            log.append(Change::Dropped(SavedTombstone {
-                key_digest: Digest::new(key.as_ref()),
-                stamp,
-                was_removed,
-                expires_in,
-            }));
-        }
+        let Some(log) = &mut self.log else { return };
+        let was_removed = reason == RemovalReason::Removed;
+        let tombstone = SavedTombstone { key_digest: Digest::new(key.as_ref()), stamp, was_removed, expires_in };
+        let is_logged = log.append(Change::Dropped(tombstone));
+        // An expired value does not come back even without its line.
+        self.has_unlogged_change |= was_removed && !is_logged;
+    }
+
+    /// Returns whether the log lacks a change that was made since the last call.
+    pub(in crate::node) fn take_has_unlogged_change(&mut self) -> bool {
+        mem::take(&mut self.has_unlogged_change)
     }
 
     /// Returns whether any record has been added, renewed or removed since the last call.

@@ -35,6 +35,9 @@ impl Store {
         if let Some(presence) = &mut self.presence {
             presence.connected.remove(peer);
         }
+        if let Some(upkeep) = &mut self.upkeep {
+            upkeep.other_programs.remove(peer);
+        }
     }
 
     /// Notes that a peer has left or is unreachable.

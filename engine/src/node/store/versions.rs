@@ -1,14 +1,20 @@
 //! The store's values with their versions, as upkeep reads and writes them.
 
-use std::time::{Duration, Instant};
+use std::{
+    borrow::Cow,
+    time::{Duration, Instant},
+};
 
 use libp2p::kad::{
     Record, RecordKey,
-    store::{RecordStore as _, Result},
+    store::{Error, RecordStore as _, Result},
 };
 
 use super::{Store, StoreChange, Tombstone, ValueInfo, record_key, to_key};
-use crate::dht::{Digest, Key, PeerId, RECORD_TTL, RemovalReason, Stamp, Version};
+use crate::{
+    dht::{Digest, Failure, Key, PeerId, RECORD_TTL, RemovalReason, Stamp, Version},
+    event::RecordKind,
+};
 
 /// Everything about a stored value except its bytes.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -68,7 +74,9 @@ impl Store {
         info.stamp.version = version;
         let info = *info;
         self.has_changed = true;
-        self.persist_value(&key, &info);
+        if let Some(record) = self.memory.get(&key).filter(|_| self.data.is_some()).map(Cow::into_owned) {
+            self.persist_value(&record, &info);
+        }
         // If the write has failed, peers report the version again after the next start.
         self.write_error = None;
     }
@@ -113,6 +121,11 @@ impl Store {
         // This drops the key's value if it has expired.
         self.held_value(&to_key(&record.key));
         self.check_value(&record, Some(sender))?;
+        if self.must_be_saved(&record, &sender) && self.log_mut().is_some_and(|log| !log.has_room()) {
+            let failure = Failure::Other("no room in the data directory".to_owned());
+            self.record_rejection(RecordKind::Value, &record.key, failure);
+            return Err(Error::MaxRecords);
+        }
         self.queue_for_upkeep(StoreChange::Received { record, sender });
         Ok(())
     }

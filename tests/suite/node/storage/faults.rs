@@ -8,10 +8,12 @@ use tempfile::TempDir;
 
 use super::restarts::find_file;
 use crate::common::{
-    assertions::assert_contains,
+    assertions::{assert_contains, assert_not_contains},
     child::Process,
+    is_linux,
     process::{RunToEnd as _, combined_output, kadscope_command, loopback_args, run_kadscope},
     temp_dir,
+    tools::run_with_mount,
 };
 
 /// A data directory, and the clock of its machine.
@@ -74,4 +76,54 @@ fn zeros_at_the_end_of_a_file_are_damage() {
         assert!(fs::read(&backup).is_ok_and(|bytes| bytes.ends_with(&[0; 20])), "{output}");
         assert_contains(&output, &backup.file_name().expect("a file").to_string_lossy());
     }
+}
+
+/// Runs a shell script on a small disk, beside a server that has the value `old`. `client` runs a script against that
+/// server, `fill` fills the disk, and `stop` prints the server's exit status, and then its records after a restart.
+fn run_beside_server(script: &str) -> Option<String> {
+    let prelude = r#"
+        mkfifo in out; local="--no-mdns --listen /ip4/127.0.0.1/tcp/0"
+        "$0" run $local --data data - <in >out 2>&1 &
+        server=$!; exec 3>in 4<out; read -r _ <&4; read -r _ address <&4
+        client() { "$0" run $local --mode client --peer "$address" "$@"; echo "client: $?"; }
+        ask() { echo "$1" >&3; while read -r line <&4; do case $line in *ok:*) echo "$line"; break;; esac; done; }
+        fill() { head -c 2000000 /dev/zero >>filler 2>/dev/null; }
+        stop() {
+            exec 3>&-; cat <&4; wait $server; echo "server: $?"
+            rm -f filler; "$0" run $local --data data -c records | sed 's/^/saved: /'
+        }
+        client -c "put old apple""#;
+    is_linux("mount namespaces")
+        .then(|| run_with_mount(r#"mount -t tmpfs -o size=1m none "$1""#, &format!("{prelude}\n{script}")))?
+}
+
+#[test]
+fn value_that_cannot_be_written_is_declined() {
+    let script = r#"fill; client -c "put new pear" -c "put old plum"; client -c "get old"; stop"#;
+    let Some(output) = run_beside_server(script) else { return };
+    assert_contains(&output, "not ok: put new: acknowledged by 0 of 1 peer");
+    assert_contains(&output, "not ok: put old: acknowledged by 0 of 1 peer");
+    assert_contains(&output, "ok: get old: apple");
+    assert_contains(&output, "server: 0");
+}
+
+#[test]
+fn change_that_is_only_in_memory_fails_the_exit() {
+    let Some(output) = run_beside_server(r#"fill; client -c "put old apple" -c "provide film"; stop"#) else { return };
+    assert_not_contains(&output, "not ok");
+    assert_contains(&output, "server: 1");
+}
+
+#[test]
+fn removed_value_stays_away_after_the_disk_has_recovered() {
+    // A failed snapshot leaves the log that it has set aside.
+    let script = r#"
+        log=$(echo data/received-*); cp "$log" "$(echo "$log" | sed s/received/received-old/)"
+        client -c "put kept pear"
+        fill; ask "remove old"; rm filler; stop"#;
+    let Some(output) = run_beside_server(script) else { return };
+    assert_contains(&output, "server: 0");
+    let saved: String = output.lines().filter(|line| line.starts_with("saved: ")).collect();
+    assert_contains(&saved, "pear");
+    assert_not_contains(&saved, "apple");
 }
