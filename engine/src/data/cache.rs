@@ -117,6 +117,10 @@ impl<T: Serialize + DeserializeOwned> CacheFile<T> {
         self.path.is_file()
     }
 
+    pub fn saved_at(&self) -> Option<SystemTime> {
+        saved_at(&self.path)
+    }
+
     /// Passes each readable entry to `visit`, along with the time since it was saved. That time is zero if the clock
     /// has been set back further. A missing file has no entries.
     ///

@@ -62,7 +62,11 @@ struct Entry {
 
 /// The latest change of each key, and how long ago it was saved.
 #[derive(Default)]
-pub(crate) struct LatestChanges(BTreeMap<Digest, (Change, Duration)>);
+pub(crate) struct LatestChanges {
+    by_key: BTreeMap<Digest, (Change, Duration)>,
+    /// The latest time in the log.
+    pub(crate) logged_at: Option<SystemTime>,
+}
 
 impl LatestChanges {
     /// Applies a change, unless the key has a newer value. That can happen, because a snapshot overlaps with the log.
@@ -71,17 +75,17 @@ impl LatestChanges {
             Change::Stored(record) => Digest::new(&record.key),
             Change::Dropped(tombstone) => tombstone.key_digest,
         };
-        if let Some((current @ Change::Stored(record), current_age)) = self.0.get(&key)
+        if let Some((current @ Change::Stored(record), current_age)) = self.by_key.get(&key)
             && record.expires_in > *current_age
             && current.stamp().is_some_and(|stamp| stamp.version.is_known() && Some(stamp) > change.stamp())
         {
             return;
         }
-        self.0.insert(key, (change, age));
+        self.by_key.insert(key, (change, age));
     }
 
     pub(crate) fn into_values(self) -> impl Iterator<Item = (Change, Duration)> {
-        self.0.into_values()
+        self.by_key.into_values()
     }
 }
 
@@ -129,6 +133,7 @@ impl Log {
             // If this fails, reading reports the reason or the line.
             let _ = drop_torn_line(path);
             CacheFile::new(path.clone()).read(|Entry { at, change }, _| {
+                changes.logged_at = changes.logged_at.max(Some(at));
                 changes.apply(change, time_of_day::now().duration_since(at).unwrap_or_default());
             })
         });
@@ -146,18 +151,18 @@ impl Log {
     }
 
     /// Writes a change, and returns whether that has worked. A failure is left for [`Self::take_failure`].
-    pub(crate) fn append(&mut self, change: Change) -> bool {
+    pub(crate) fn append(&mut self, change: Change, at: SystemTime) -> bool {
         if !self.has_room() {
             return false;
         }
-        let Err(error) = self.try_append(change) else { return true };
+        let Err(error) = self.try_append(change, at) else { return true };
         self.writer = None;
         self.failure = Some(not_written(&self.path, &error));
         false
     }
 
-    fn try_append(&mut self, change: Change) -> io::Result<()> {
-        let at = time_of_day::now().max(SystemTime::UNIX_EPOCH);
+    fn try_append(&mut self, change: Change, at: SystemTime) -> io::Result<()> {
+        let at = at.max(SystemTime::UNIX_EPOCH);
         let mut text = serde_json::to_string(&Entry { at, change })? + "\n";
         // Only an abusive peer sends a key that is too long to be read back.
         if text.len() > MAX_LINE_BYTES {
@@ -338,9 +343,9 @@ mod tests {
     async fn torn_line_costs_only_itself() {
         let dir = tempfile::tempdir().expect("a temporary directory");
         let mut log = log_in(dir.path());
-        log.append(stored("a", 1, b"x"));
+        log.append(stored("a", 1, b"x"), SystemTime::now());
         let first_length = log.length();
-        log.append(stored("b", 2, b"x"));
+        log.append(stored("b", 2, b"x"), SystemTime::now());
         let text = fs::read(&log.path).expect("the file exists");
 
         for end in 0..text.len() {
@@ -348,7 +353,7 @@ mod tests {
             let mut log = log_in(dir.path());
             let kept = replay(&log);
             assert_eq!(kept.is_empty(), (end as u64) < first_length);
-            log.append(stored("c", 3, b"x"));
+            log.append(stored("c", 3, b"x"), SystemTime::now());
             assert_eq!(replay(&log), [kept, vec![3]].concat());
             // The task keeps the file open until it has had a turn.
             if let Some(Writer { sync_task, .. }) = log.writer {
@@ -371,13 +376,13 @@ mod tests {
                 expires_in: Duration::ZERO,
             })
         };
-        log.append(stored("a", 2, b"x"));
+        log.append(stored("a", 2, b"x"), SystemTime::now());
         log.rotate();
-        log.append(stored("a", 1, b"x"));
-        log.append(dropped(1));
+        log.append(stored("a", 1, b"x"), SystemTime::now());
+        log.append(dropped(1), SystemTime::now());
         assert_eq!(replay(&log), [2]);
 
-        log.append(dropped(2));
+        log.append(dropped(2), SystemTime::now());
         assert_eq!(replay(&log), [0; 0]);
     }
 
@@ -385,16 +390,16 @@ mod tests {
     async fn snapshot_after_a_failed_one_retires_only_the_lines_before_it() {
         let dir = tempfile::tempdir().expect("a temporary directory");
         let mut log = log_in(dir.path());
-        log.append(stored("a", 1, b"x"));
+        log.append(stored("a", 1, b"x"), SystemTime::now());
         log.rotate();
         assert_eq!(log.on_snapshot_finished(Err(failure())), Err(failure()));
 
-        log.append(stored("b", 2, b"x"));
+        log.append(stored("b", 2, b"x"), SystemTime::now());
         let old_log = log.rotate();
-        log.append(stored("c", 3, b"x"));
+        log.append(stored("c", 3, b"x"), SystemTime::now());
         assert_eq!(replay(&log), [1, 2, 3]);
         assert_eq!(log.on_snapshot_finished(retire(&old_log)), Ok(()));
-        log.append(stored("d", 4, b"x"));
+        log.append(stored("d", 4, b"x"), SystemTime::now());
         assert_eq!(replay(&log), [3, 4]);
     }
 
@@ -404,7 +409,7 @@ mod tests {
         let mut log = log_in(dir.path());
         let value = vec![b'x'; 60_000];
         for version in 1..300 {
-            log.append(stored("a", version, &value));
+            log.append(stored("a", version, &value), SystemTime::now());
             if log.needs_snapshot() {
                 log.rotate();
                 let _ = log.on_snapshot_finished(Err(failure()));

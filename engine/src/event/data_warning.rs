@@ -2,7 +2,7 @@
 
 use crate::{
     dht::{Key, name::display_key},
-    format::{inflect, preview_value},
+    format::{inflect, pluralize, preview_value},
 };
 
 /// A problem with the directory given by `--data`.
@@ -74,6 +74,9 @@ pub enum DataWarning {
     )]
     #[strum(serialize = "cache_not_written")]
     CacheNotWritten { file: String, reason: String },
+    #[error("{} expired while this node was stopped; see --record-ttl", pluralize(*.count, "saved value"))]
+    #[strum(serialize = "data_expired")]
+    Expired { count: usize },
     /// The directory has no records for this network, but has some for another.
     #[error(
         "{dir} has records only for another network, so check --network, --protocol, --swarm-key, --peer and --mdns. \

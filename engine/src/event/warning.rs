@@ -360,7 +360,7 @@ impl Warning {
     ///
     /// # Panics
     /// This function does not panic, because the peer ID and the address that it parses are constants.
-    pub fn samples() -> [Self; 51] {
+    pub fn samples() -> [Self; 52] {
         let peer = || PeerId::from_bytes(&[0, 1, 7]).expect("an identity multihash");
         let file = || "FILE".to_owned();
         let reason = || "the reason".to_owned();
@@ -441,6 +441,7 @@ impl Warning {
             Self::AnnouncementUnread { keys: vec![Key::new("KEY")] },
             Self::CommandsRefused { count: 7 },
             Self::StoreFull { limit: 1_024 },
+            Self::Data(DataWarning::Expired { count: 5 }),
         ]
     }
 }

@@ -24,7 +24,6 @@ use crate::{
         log::{self, Change, LatestChanges, Log},
     },
     event::{DataWarning, RecordKind, Warning},
-    time_of_day,
 };
 
 /// The time between two saves. A crash loses less than a minute of peers and providers, even if
@@ -118,11 +117,21 @@ impl Cache {
         let log = self.data.lock().received_log();
         let mut warnings = log.replay(&mut values);
         warnings.extend([records_result, tombstones_result, peers_result].into_iter().filter_map(Result::err));
+        if let Some(saved_at) = values.logged_at.max(self.records_file.saved_at()) {
+            store.continue_clock_from(saved_at);
+        }
+        let mut expired_count = 0;
         for (change, age) in values.into_values() {
             match change {
-                Change::Stored(record) => store.restore(record, age),
+                Change::Stored(record) => {
+                    expired_count += usize::from(record.expires_in <= age);
+                    store.restore(record, age);
+                }
                 Change::Dropped(tombstone) => store.restore_tombstone(&tombstone, age),
             }
+        }
+        if expired_count > 0 {
+            warnings.push(DataWarning::Expired { count: expired_count });
         }
 
         self.is_stale = log.exists() || !warnings.is_empty();
@@ -195,6 +204,7 @@ impl Cache {
     /// Starts to write the files whose contents have changed.
     fn start_save(&mut self, ctx: &mut Context, peers: &mut Peers) {
         self.next_save_at = tokio::time::Instant::now() + SAVE_INTERVAL;
+        ctx.kad().store_mut().count_suspended_time();
         let known_peers = peers.peers_to_remember(ctx);
         let writes_peers = self.is_stale || known_peers != self.saved_peers;
         let writes_records = ctx.kad().store_mut().take_has_changed() || self.is_stale;
@@ -211,7 +221,7 @@ impl Cache {
         let peers_file = self.peers_file.clone();
         let old_log = if writes_records { ctx.kad().store_mut().log_mut().map(Log::rotate) } else { None };
         let data = self.data.clone();
-        let saved_at = time_of_day::now();
+        let saved_at = ctx.kad().store_mut().expiry_clock();
         let writer = spawn_blocking(move || {
             // The directory must stay locked while this thread writes to it.
             let _data = data;

@@ -1,12 +1,15 @@
 //! Drops expired records, and counts the time that the machine was suspended against their TTLs.
 
-use std::time::{Duration, Instant};
+use std::time::{Duration, Instant, SystemTime};
 
 use kadscope_tap::stored;
 use libp2p::kad::{ProviderRecord, Record, store::RecordStore as _};
 
 use super::{Store, StoreChange, describe_record};
-use crate::dht::{NodeEvent, RecordOrigin, StoredProvider, StoredRecord};
+use crate::{
+    dht::{NodeEvent, RecordOrigin, StoredProvider, StoredRecord},
+    time_of_day,
+};
 
 impl Store {
     /// Drops all expired records. kad drops a record only when it is requested, so they would fill the store.
@@ -34,8 +37,21 @@ impl Store {
     /// Corrects all expiry times if the machine has been suspended since the last call.
     pub(in crate::node) fn count_suspended_time(&mut self) {
         let Some(upkeep) = &mut self.upkeep else { return };
-        if let Some(missed) = upkeep.suspend_detector.check() {
-            self.advance_clock(missed);
+        if let Some(suspend) = upkeep.suspend_detector.check() {
+            self.advance_clock(suspend.aging);
+            self.queue_for_upkeep(StoreChange::Suspended(suspend.missed));
+        }
+    }
+
+    /// Returns the time to which the lifetimes of records refer if they are saved now.
+    pub(in crate::node) fn expiry_clock(&self) -> SystemTime {
+        self.upkeep.as_ref().map_or_else(time_of_day::now, |upkeep| upkeep.suspend_detector.expiry_clock())
+    }
+
+    /// Keeps the records from expiring when a clock is corrected that is now behind their last save.
+    pub(in crate::node) fn continue_clock_from(&mut self, saved_at: SystemTime) {
+        if let Some(upkeep) = &mut self.upkeep {
+            upkeep.suspend_detector.continue_from(saved_at);
         }
     }
 
@@ -64,6 +80,5 @@ impl Store {
 
         self.next_expiry = correct(self.next_expiry);
         self.has_changed = true;
-        self.queue_for_upkeep(StoreChange::Suspended(missed));
     }
 }

@@ -45,16 +45,18 @@ impl Store {
 
     /// Returns `false` if the log has failed to take a value.
     pub(super) fn log_value(&mut self, record: &Record, info: &ValueInfo) -> bool {
+        let at = self.expiry_clock();
         let Some(log) = &mut self.log else { return true };
-        to_held_value(record, info, Instant::now()).is_none_or(|held| log.append(Change::Stored(held)))
+        to_held_value(record, info, Instant::now()).is_none_or(|held| log.append(Change::Stored(held), at))
     }
 
     pub(super) fn log_removal(&mut self, key: &RecordKey, stamp: Stamp, reason: RemovalReason) {
         let expires_in = self.tombstone_ttl();
+        let at = self.expiry_clock();
         let Some(log) = &mut self.log else { return };
         let was_removed = reason == RemovalReason::Removed;
         let tombstone = SavedTombstone { key_digest: Digest::new(key.as_ref()), stamp, was_removed, expires_in };
-        let is_logged = log.append(Change::Dropped(tombstone));
+        let is_logged = log.append(Change::Dropped(tombstone), at);
         // An expired value does not come back even without its line.
         self.has_unlogged_change |= was_removed && !is_logged;
     }

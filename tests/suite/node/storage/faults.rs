@@ -41,6 +41,12 @@ impl Machine {
         combined_output(&self.command(&[], &["records"]).run_to_end().expect("failed to run kadscope"))
     }
 
+    fn set_clock(&self, days_ahead: i64) {
+        let [next, clock] = ["clock.next", "clock"].map(|name| self.0.path().join(name));
+        fs::write(&next, (days_ahead * 86_400).to_string()).expect("the directory is writable");
+        fs::rename(next, clock).expect("the directory is writable");
+    }
+
     fn file(&self, prefix: &str) -> PathBuf {
         find_file(&self.0.path().join("data"), prefix).unwrap_or_else(|| panic!("there is no {prefix} file"))
     }
@@ -76,6 +82,45 @@ fn zeros_at_the_end_of_a_file_are_damage() {
         assert!(fs::read(&backup).is_ok_and(|bytes| bytes.ends_with(&[0; 20])), "{output}");
         assert_contains(&output, &backup.file_name().expect("a file").to_string_lossy());
     }
+}
+
+#[test]
+fn correcting_a_slow_clock_expires_nothing() {
+    let machine = Machine::new();
+    let assert_served_at = |address: &str, days_ahead| {
+        machine.set_clock(days_ahead);
+        assert_contains(&combined_output(&run_client(address, &["get color"])), "ok: get color: red");
+    };
+
+    let (server, address) = machine.start();
+    run_client(&address, &["put color red"]);
+    assert_served_at(&address, -3);
+    assert_served_at(&address, 0);
+    drop(server);
+
+    // The clock is slow at a start, and is corrected first while the node is stopped, and then while it runs.
+    for days_ahead in [-3, 0, -3] {
+        machine.set_clock(days_ahead);
+        assert_contains(&machine.list_records(), "red");
+    }
+    let (server, address) = machine.start();
+    assert_served_at(&address, 0);
+
+    machine.set_clock(3);
+    assert_contains(&combined_output(&run_client(&address, &["get color"])), "not found");
+    drop(server);
+}
+
+#[test]
+fn values_that_expire_during_a_stop_are_counted_once() {
+    let machine = Machine::new();
+    let (server, address) = machine.start();
+    run_client(&address, &["put a 1", "put b 2"]);
+    assert_eq!(server.finish(), Some(0));
+
+    machine.set_clock(3);
+    assert_contains(&machine.list_records(), "2 saved values expired while this node was stopped; see --record-ttl");
+    assert_not_contains(&machine.list_records(), "expired");
 }
 
 /// Runs a shell script on a small disk, beside a server that has the value `old`. `client` runs a script against that
