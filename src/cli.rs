@@ -325,7 +325,6 @@ where
     arguments.options.load_certificates()?;
     arguments.check_conflicts()?;
     arguments.options.load_swarm_key()?;
-    arguments.apply_negated_mdns_flags();
     if let Some(message) = arguments.find_log_conflict(default_config) {
         return Err(Arguments::command().error(ErrorKind::ArgumentConflict, message));
     }
@@ -475,14 +474,6 @@ impl Arguments {
             Some(Subcommands::Inspect(_)) => Some(SectionName::Inspect),
             _ => None,
         }
-    }
-
-    /// Other flags are off by default, so that `=false` only has to override the configuration file. These two choose
-    /// the opposite. Where mDNS is never on, `--no-mdns=false` is no conflict.
-    fn apply_negated_mdns_flags(&mut self) {
-        let has_arg = |expected: &str| !self.demo.is_requested && self.raw_args.iter().any(|arg| arg == expected);
-        self.options.mdns |= has_arg("--no-mdns=false");
-        self.options.no_mdns |= has_arg("--mdns=false");
     }
 
     /// Checks that `--theme` names a built-in theme or one from the configuration file.

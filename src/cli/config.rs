@@ -4,6 +4,7 @@
 //! way. An option on the command line takes precedence over the file.
 
 use std::{
+    any::TypeId,
     collections::BTreeMap,
     env,
     error::Error as _,
@@ -401,7 +402,7 @@ impl Setting<'_> {
             return Err(SpanError::new(self.value, describe_unknown_setting(self.name, section, options)));
         }
 
-        let is_flag = option.is_some_and(|option| !option.get_action().takes_values());
+        let is_flag = option.is_some_and(|option| option.get_value_parser().type_id() == TypeId::of::<bool>());
         match self.value.get_ref() {
             Value::Boolean(_) if is_flag => Ok(()),
             _ if is_flag => Err(SpanError::new(self.value, "expected true or false")),

@@ -132,10 +132,10 @@ impl Arguments {
             return subcommand_conflict;
         }
 
-        if options.mdns && is_demo && self.demo.tcp.is_none() {
+        if options.mdns.is_requested() && is_demo && self.demo.tcp.is_none() {
             return Some("--mdns requires --tcp in a demo, whose nodes otherwise open no ports");
         }
-        if options.mdns && (inspect.is_some() || options.is_public()) {
+        if options.mdns.is_requested() && (inspect.is_some() || options.is_public()) {
             return Some("--mdns cannot be used with inspect or a public network");
         }
         if is_demo && options.network.is_some() {

@@ -4,7 +4,15 @@ use std::{collections::BTreeSet, path::PathBuf};
 
 use serde::Deserialize;
 
-use kadscope_engine::{command::ModeChoice, dht::Multiaddr, format::pluralize, node::RecordRules};
+use kadscope_engine::{
+    command::ModeChoice,
+    dht::Multiaddr,
+    format::pluralize,
+    node::{
+        RecordRules,
+        discovery::{Access, DiscoverySettings, choose_discovery},
+    },
+};
 
 const BUILT_IN_NETWORKS: &str = include_str!("../../assets/networks.toml");
 
@@ -85,8 +93,14 @@ impl NamedNetwork {
     fn format_line(&self, name_width: usize) -> String {
         let Self { name, protocol, description, .. } = self;
         let mode = self.mode.unwrap_or(ModeChoice::Server);
-        let has_mdns = !self.is_public && (self.bootstrap.is_empty() || self.swarm_key.is_some());
-        let mdns = if has_mdns { "on" } else { "off" };
+        let settings = DiscoverySettings {
+            mdns: None,
+            access: Access::new(self.is_public, self.swarm_key.is_some()),
+            has_named_peers: !self.bootstrap.is_empty(),
+            is_loopback_only: false,
+        };
+        let (mdns, _) = choose_discovery(settings, &[]);
+        let mdns = if mdns.is_on() { "on" } else { "off" };
         let bootstrap = match self.bootstrap_peer_count() {
             0 => String::new(),
             count => format!(", {}", pluralize(count, "bootstrap peer")),

@@ -30,10 +30,10 @@ use kadscope_engine::{
     command::ModeChoice,
     data::LockOwner,
     demo::{self, ChosenIds, IdsError},
-    dht::{AddressScope, MAX_K, Multiaddr, agent},
-    event::{MdnsOffReason, Warning},
+    dht::{MAX_K, Multiaddr, agent},
+    event::Warning,
     format::{escape_unsafe_chars, find_similar},
-    node::{self, MdnsChoice, SlowAfter, lan_address},
+    node::{self, MdnsChoice, SlowAfter, discovery::choose_discovery, lan_address},
     session,
 };
 
@@ -121,13 +121,8 @@ pub(super) struct Options {
     #[arg(long, value_parser = PossibleValuesParser::new(MODES).try_map(|word| word.parse::<ModeChoice>()))]
     #[arg(help_heading = help::NETWORK)]
     pub(super) mode: Option<ModeChoice>,
-    /// Discover peers on the local network with mDNS, even with --peer, which merges the two networks. In a demo, this
-    /// requires --tcp [default: on, unless the node has named peers or listens only on loopback]
-    #[arg(long, overrides_with = "no_mdns", help_heading = help::NETWORK)]
-    pub(super) mdns: bool,
-    /// Disable mDNS
-    #[arg(long, help_heading = help::NETWORK)]
-    pub(super) no_mdns: bool,
+    #[command(flatten)]
+    pub(super) mdns: MdnsFlags,
     /// Name that other kadscope nodes show beside this node's ID, up to 16 characters
     #[arg(long, value_name = "NAME", value_parser = agent::parse_name, help_heading = help::IDENTITY)]
     pub(super) name: Option<String>,
@@ -184,6 +179,32 @@ pub(super) struct Options {
     #[arg(long, value_name = "FILE", value_parser = path_parser())]
     #[arg(help_heading = help::RECORDING)]
     pub(super) log: Option<PathBuf>,
+}
+
+/// Two flags for one choice. Unlike other flags, they are not off by default, so `=false` chooses the opposite.
+#[derive(Clone, Copy, Debug, Default, Args)]
+pub(super) struct MdnsFlags {
+    /// Discover peers on the local network with mDNS, even with --peer, which merges the two networks. In a demo, this
+    /// requires --tcp [default: on, unless the node has named peers or listens only on loopback]
+    #[arg(long, overrides_with = "no_mdns", help_heading = help::NETWORK)]
+    #[arg(value_name = "BOOL", num_args = 0..=1, require_equals = true, default_missing_value = "true", hide_possible_values = true)]
+    mdns: Option<bool>,
+    /// Disable mDNS
+    #[arg(long, help_heading = help::NETWORK)]
+    #[arg(value_name = "BOOL", num_args = 0..=1, require_equals = true, default_missing_value = "true", hide_possible_values = true)]
+    no_mdns: Option<bool>,
+}
+
+impl MdnsFlags {
+    /// Returns what the last of the flags says.
+    pub(super) fn choice(self) -> Option<bool> {
+        self.mdns.or(self.no_mdns.map(|is_off| !is_off))
+    }
+
+    /// Returns whether the last flag is `--mdns`. Where mDNS is off by design, `--no-mdns=false` does not ask for it.
+    pub(super) fn is_requested(self) -> bool {
+        self.mdns == Some(true)
+    }
 }
 
 /// How a demo network is made.
@@ -283,8 +304,7 @@ impl Options {
             network: overrides.network.or(self.network),
             protocol: overrides.protocol.or(self.protocol),
             mode: overrides.mode.or(self.mode),
-            mdns: overrides.mdns || (self.mdns && !overrides.no_mdns),
-            no_mdns: overrides.no_mdns || (self.no_mdns && !overrides.mdns),
+            mdns: if overrides.mdns.choice().is_some() { overrides.mdns } else { self.mdns },
             name: overrides.name.or(self.name),
             identity: overrides.identity.or(self.identity),
             data: overrides.data.or(self.data),
@@ -318,7 +338,7 @@ impl Options {
         let has_addresses = !self.listen.is_empty() || !self.peer.is_empty() || !self.bootstrap.is_empty();
         let has_network = self.network.is_some() || self.protocol.is_some() || self.swarm_key.is_some();
         let has_identity = self.identity.is_some() || self.data.is_some();
-        has_addresses || has_network || has_identity || self.mdns || self.no_mdns
+        has_addresses || has_network || has_identity || self.mdns.choice().is_some()
     }
 
     /// Loads the files that `--certificate` names, if any.
@@ -371,8 +391,9 @@ impl Options {
     pub(super) fn into_node_session(self, user: &LockOwner) -> Result<session::Config, Error> {
         let folder = self.data.clone();
         let key_path = self.identity.clone();
+        let mdns = self.mdns.choice();
         let mut node = self.into_node_config(Keypair::generate_ed25519());
-        let data = folder.map(|folder| node.open_data(&folder, user)).transpose()?;
+        let data = folder.map(|folder| node.open_data(&folder, user, mdns)).transpose()?;
 
         if let Some(path) = key_path.or_else(|| Some(data?.lock().identity_path())) {
             node.identity = identity::load_or_create(&path)?;
@@ -423,7 +444,7 @@ impl Options {
         let listen = self.listen.clone();
         let node = node::Config {
             listen,
-            mdns: if self.mdns { MdnsChoice::On } else { MdnsChoice::Off },
+            mdns: if self.mdns.is_requested() { MdnsChoice::On } else { MdnsChoice::Off },
             seed: options.seed,
             demo_node_count: node_count,
             // A demo network teaches how libp2p itself behaves.
@@ -455,32 +476,8 @@ impl Options {
         self.mode.or(self.resolved_network.as_ref().and_then(|network| network.mode))
     }
 
-    fn has_named_peers(&self) -> bool {
-        let has_bootstrap_list = self.resolved_network.as_ref().is_some_and(|network| !network.bootstrap.is_empty());
-        !self.peer.is_empty() || !self.bootstrap.is_empty() || has_bootstrap_list
-    }
-
-    /// A node joins the network that the user names, or else the local one. With both, it would give the values of each
-    /// to the other.
-    fn choose_mdns(&self) -> MdnsChoice {
-        let is_loopback = |address| AddressScope::from_address(address) == Some(AddressScope::Machine);
-        if self.no_mdns || self.is_public() {
-            MdnsChoice::Off
-        } else if self.mdns || self.swarm_key.is_some() {
-            // A swarm key keeps strangers out.
-            MdnsChoice::On
-        } else if self.has_named_peers() {
-            MdnsChoice::OffByDefault(MdnsOffReason::NamedPeers)
-        } else if !self.listen.is_empty() && self.listen.iter().all(is_loopback) {
-            MdnsChoice::OffByDefault(MdnsOffReason::Loopback)
-        } else {
-            MdnsChoice::OnByDefault
-        }
-    }
-
     fn into_node_config(self, identity: Keypair) -> node::Config {
         let k = self.k_or_default();
-        let mdns = self.choose_mdns();
         let mode = self.chosen_mode();
         let is_public = self.is_public();
         let defaults = node::Config::new(identity);
@@ -503,7 +500,7 @@ impl Options {
         let network_peers = bootstrap.iter().filter(|address| !peers.contains(address)).cloned().collect();
         peers.extend(bootstrap);
 
-        node::Config {
+        let mut config = node::Config {
             listen,
             peers,
             network_peers,
@@ -518,7 +515,6 @@ impl Options {
             mode: mode.unwrap_or(defaults.mode),
             network_name: network.as_ref().map(|network| network.name.clone()),
             protocol: self.protocol.or(network.map(|network| network.protocol)).unwrap_or(defaults.protocol),
-            mdns,
             k,
             alpha: self.alpha.unwrap_or(default_alpha.min(k)),
             disjoint_paths: self.disjoint_paths,
@@ -530,7 +526,9 @@ impl Options {
             is_public,
             policy: node::Policy { hands_over: !is_public, ..defaults.policy },
             ..defaults
-        }
+        };
+        (config.mdns, _) = choose_discovery(config.discovery_settings(self.mdns.choice()), &[]);
+        config
     }
 }
 

@@ -142,7 +142,6 @@ impl SessionPlan {
         let metrics = metrics.transpose()?;
         let record = options.record.clone().map(|path| RecordingOptions { path, max_bytes: options.record_max });
         let certificates = options.certificate_files.clone();
-        let can_find_peers = !options.peer.is_empty() || options.network.is_some() || !options.no_mdns;
         let may_be_client = options.chosen_mode().is_none() && options.listen.is_empty() && options.data.is_none();
         let is_tour_network = matches!(&network, Network::Demo(demo) if demo.is_tour_network);
         let mut session = match network {
@@ -152,10 +151,10 @@ impl SessionPlan {
         };
 
         let is_piped = matches!(front_end, FrontEnd::Headless { script: ScriptSource::Piped, .. });
-        let waits_for_discovery = can_find_peers && !is_piped;
-        let default_ready = if session.has_initial_peers() || waits_for_discovery {
+        let expects_peers = session.mdns() != MdnsChoice::Off;
+        let default_ready = if session.has_initial_peers() || (expects_peers && !is_piped) {
             DEFAULT_READY_TIMEOUT
-        } else if is_piped && session.mdns() != MdnsChoice::Off {
+        } else if expects_peers {
             headless::MDNS_READY_TIMEOUT
         } else {
             Duration::ZERO

@@ -95,7 +95,13 @@ impl Network {
     /// Returns the kinds of run that have saved a peer or value of this network in `dir`, starting with the last.
     pub fn saved_discoveries(&self, dir: &Path) -> Vec<Discovery> {
         let files = caches_newest_first(dir).into_iter().filter(|(prefix, _)| *prefix != Prefix::Dropped);
-        files.filter_map(|(_, hash)| self.discovery_of(&hash)).collect()
+        let mut discoveries = Vec::new();
+        for discovery in files.filter_map(|(_, hash)| self.discovery_of(&hash)) {
+            if !discoveries.contains(&discovery) {
+                discoveries.push(discovery);
+            }
+        }
+        discoveries
     }
 
     /// Renames the caches of older releases, whose hash ignores mDNS, to `cache_hash`, unless those names are taken.

@@ -7,16 +7,18 @@ use parking_lot::Mutex;
 
 use super::{
     Contact, Counter, ExitControl, JoinProgress, JoinSink, Policy, SavedState, Security, StatisticsSink, SwarmKey,
-    link::PathEnd, transport,
+    discovery::{Access, DiscoverySettings, MdnsChoice, choose_discovery},
+    link::PathEnd,
+    transport,
 };
 use crate::{
     command::ModeChoice,
-    data::{self, DataDir, Discovery, LockOwner, Network, SharedDataDir},
+    data::{self, DataDir, LockOwner, Network, SharedDataDir},
     dht::{
-        ALPHA, MAX_K, Mode, NodeEvent, PROTOCOL, PeerId, RECORD_TTL, REPLICATION_INTERVAL, REPROVIDE_INTERVAL,
-        REPUBLISH, SessionInfo,
+        ALPHA, AddressScope, MAX_K, Mode, NodeEvent, PROTOCOL, PeerId, RECORD_TTL, REPLICATION_INTERVAL,
+        REPROVIDE_INTERVAL, REPUBLISH, SessionInfo,
     },
-    event::{Event, MdnsOffReason, Warning},
+    event::{Event, Warning},
 };
 
 /// Which records the nodes of a network accept.
@@ -47,28 +49,6 @@ impl fmt::Display for SlowAfter {
             Self::Auto => f.write_str("auto"),
             Self::Fixed(threshold) => humantime::format_duration(*threshold).fmt(f),
             Self::Off => f.write_str("off"),
-        }
-    }
-}
-
-/// Whether a node discovers peers on the local network with mDNS, and whether that was the user's choice.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub enum MdnsChoice {
-    On,
-    OnByDefault,
-    OffByDefault(MdnsOffReason),
-    Off,
-}
-
-impl MdnsChoice {
-    pub fn is_on(self) -> bool {
-        matches!(self, Self::On | Self::OnByDefault)
-    }
-
-    pub fn off_reason(self) -> Option<MdnsOffReason> {
-        match self {
-            Self::OffByDefault(reason) => Some(reason),
-            Self::On | Self::OnByDefault | Self::Off => None,
         }
     }
 }
@@ -218,26 +198,31 @@ impl Config {
             && !self.mdns.is_on()
     }
 
-    /// Opens the data directory for this node's network. Unless the settings choose between named peers and mDNS, the
-    /// node continues as it last ran there.
+    /// Returns what decides how this node finds its peers. `mdns` is the user's choice, if any.
+    pub fn discovery_settings(&self, mdns: Option<bool>) -> DiscoverySettings {
+        let is_loopback = |address| AddressScope::from_address(address) == Some(AddressScope::Machine);
+        DiscoverySettings {
+            mdns,
+            access: Access::new(self.is_public, self.security.swarm_key.is_some()),
+            has_named_peers: !self.peers.is_empty(),
+            is_loopback_only: self.listen.iter().all(is_loopback),
+        }
+    }
+
+    /// Opens the data directory for this node's network, and decides on mDNS with regard to it.
     ///
     /// # Errors
     /// Returns an error if the directory cannot be used.
-    pub fn open_data(&mut self, dir: &Path, owner: &LockOwner) -> Result<SharedDataDir, data::Error> {
+    pub fn open_data(
+        &mut self,
+        dir: &Path,
+        owner: &LockOwner,
+        mdns: Option<bool>,
+    ) -> Result<SharedDataDir, data::Error> {
         let fingerprint = self.security.swarm_key.as_ref().map(SwarmKey::fingerprint);
         let network = Network::new(self.network_name.as_deref(), &self.protocol, fingerprint.as_deref());
-        let saved = network.saved_discoveries(dir);
-        let discovery = match self.mdns {
-            MdnsChoice::On => Discovery::Mdns,
-            _ if !self.peers.is_empty() => Discovery::Named,
-            MdnsChoice::OnByDefault => saved.first().copied().unwrap_or(Discovery::Mdns),
-            // A server that has no peers to name must be able to return to its own network.
-            _ if saved.is_empty() || saved.contains(&Discovery::Named) => Discovery::Named,
-            MdnsChoice::OffByDefault(_) | MdnsChoice::Off => Discovery::Mdns,
-        };
-        if self.mdns == MdnsChoice::OnByDefault && discovery == Discovery::Named {
-            self.mdns = MdnsChoice::OffByDefault(MdnsOffReason::SavedNetwork);
-        }
+        let discovery;
+        (self.mdns, discovery) = choose_discovery(self.discovery_settings(mdns), &network.saved_discoveries(dir));
 
         let data = Arc::new(Mutex::new(DataDir::open(dir, owner, network, discovery)?));
         self.data = Some(data.clone());

@@ -48,7 +48,7 @@ impl Machine {
         NodeHarness::start_isolated(|config| {
             config.identity = self.identity.clone();
             configure(config);
-            let data = config.open_data(self.dir.path(), &LockOwner::current_process("a test", None));
+            let data = config.open_data(self.dir.path(), &LockOwner::current_process("a test", None), Some(false));
             self.data = Some(data.expect("the directory should open"));
         })
         .await
