@@ -24,7 +24,7 @@ use certificate::CertificateMonitor;
 use kadscope_engine::{
     command::{Command, NodeCommand},
     dht::plain_error_message,
-    event::{CommandReply, Event, Warning},
+    event::{CommandReply, Event, MdnsOffReason, Warning},
     format::escape_unsafe_chars,
     session::{self, CommandSender, Hub, ObservedState, RecordingOptions, Session, Signal},
     state::{
@@ -66,7 +66,8 @@ pub async fn run(config: Config) -> Result<Signal, Error> {
     let mut stop_signal = pin!(stop_signal);
 
     let socket = socket_path.as_deref().map(bind_socket).transpose()?;
-    let mdns_off_reason = session.mdns().off_reason();
+    // The node itself warns if the reason is its data directory.
+    let mdns_off_reason = session.mdns().off_reason().filter(|reason| *reason != MdnsOffReason::SavedNetwork);
     let (session, ()) = lifecycle::start_session(session, record.as_ref(), |_| Ok(()))?;
     let Session { mut task, observed, demo, commands } = session;
     let hub = commands.hub.clone();

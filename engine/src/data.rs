@@ -7,6 +7,7 @@
 //! - `identity` holds the private key of the node, and is read by a different module.
 //! - `held-*.jsonl`, `dropped-*.jsonl` and `peers-*.jsonl` are described in [`cache`].
 //! - `received-*.jsonl` has the changes that `held-*.jsonl` still lacks.
+//! - `used-*.jsonl` shows how the directory has joined its network, and has each `--peer` that has responded.
 
 pub mod cache;
 mod disk;
@@ -14,11 +15,11 @@ mod journal;
 mod layout;
 mod lock;
 pub(crate) mod log;
+mod membership;
 mod records;
 mod replaced;
 
 use std::{
-    fs::DirBuilder,
     io, mem,
     path::{Path, PathBuf},
     sync::Arc,
@@ -28,20 +29,21 @@ use std::{
 use parking_lot::Mutex;
 
 use crate::{
-    dht::{Key, PeerId, Version},
+    dht::{Key, Multiaddr, PeerId, Version},
     event::{DataWarning, RecordKind, Warning},
     files,
     format::describe_io_error,
     time_of_day,
 };
 use cache::{CacheFile, HeldRecord, SavedPeer, SavedTombstone};
-use disk::{Durability, display_path};
+use disk::{AppendFile, Durability, display_path};
 use journal::Journal;
 pub use layout::{Discovery, Network};
 use layout::{IDENTITY_FILE, JOURNAL_FILE, LOCK_FILE, Prefix};
+use lock::DirLock;
 pub use lock::LockOwner;
-use lock::{DirLock, LockError, LockFn};
 use log::Log;
+pub use membership::{LockedDir, Refusal};
 use records::{JournalEntry, Publication};
 pub use replaced::ReplacedValues;
 
@@ -58,6 +60,8 @@ pub enum Error {
     NewerVersion(PathBuf),
     #[error("{} was not written by kadscope, and would be overwritten; choose another data directory", .0.display())]
     ForeignLock(PathBuf),
+    #[error(transparent)]
+    OtherNetwork(#[from] Refusal),
 }
 
 /// A data directory that is shared between the parts of a node.
@@ -69,7 +73,6 @@ pub type SharedDataDir = Arc<Mutex<DataDir>>;
 #[derive(Debug)]
 pub struct DataDir {
     dir: PathBuf,
-    network: Network,
     /// The hash in the names of the files with peers and their records.
     cache_hash: String,
     journal: Journal,
@@ -78,65 +81,42 @@ pub struct DataDir {
     is_failing: bool,
     /// Whether this run has written its `used-*` file.
     is_marked_as_used: bool,
+    /// Each `--peer` that has responded, with the address from that option first.
+    named_peers: Vec<SavedPeer>,
     _lock: DirLock,
 }
 
 impl DataDir {
-    /// Opens and locks a data directory for one network, creating it if it does not exist.
-    ///
-    /// If the journal is damaged, its readable lines are used and the original is kept as a backup.
+    /// Opens a locked directory. If the journal is damaged, its readable lines are used and the original is kept.
     ///
     /// # Errors
-    /// Returns an error if the directory is inaccessible, is in use, or was written by a newer version or another
-    /// program. Its files are then left unchanged.
-    pub fn open(dir: &Path, owner: &LockOwner, network: Network, discovery: Discovery) -> Result<Self, Error> {
-        let lock = lock_dir(dir, owner, files::try_lock)?;
-        Self::open_locked(dir, lock, network, discovery)
-    }
-
-    fn open_locked(dir: &Path, lock: DirLock, network: Network, discovery: Discovery) -> Result<Self, Error> {
-        let io_error = |source| Error::Io { path: dir.to_owned(), source };
+    /// Returns an error if the directory is inaccessible, or was written by a newer version.
+    pub fn open(locked: LockedDir, discovery: Discovery) -> Result<Self, Error> {
+        let LockedDir { dir, network, lock } = locked;
         let mut warnings = Vec::new();
         if !lock.is_exclusive {
-            warnings.push(Warning::NoLocks { file: display_path(dir) });
+            warnings.push(Warning::NoLocks { file: display_path(&dir) });
         }
 
-        let journal = Journal::open(dir, &network, !lock.is_exclusive, &mut warnings)?;
+        let journal = Journal::open(&dir, &network, !lock.is_exclusive, &mut warnings)?;
         let cache_hash = network.cache_hash(discovery);
-        network.adopt_caches(dir, &cache_hash).map_err(io_error)?;
-        let mut data = Self {
-            dir: dir.to_owned(),
-            network,
+        network.adopt_caches(&dir, &cache_hash).map_err(|source| Error::Io { path: dir.clone(), source })?;
+
+        warnings.extend(membership::find_unused_values(&dir, &network, discovery).map(Warning::Data));
+        let has_held_records = Prefix::WITH_VALUES.iter().any(|prefix| prefix.path(&dir, &cache_hash).exists());
+        if !has_held_records && journal.records().by_key.is_empty() {
+            warnings.extend(membership::find_other_network(&dir, &network, &cache_hash).map(Warning::Data));
+        }
+        Ok(Self {
+            named_peers: CacheFile::new(Prefix::Used.path(&dir, &cache_hash)).readable_entries(),
+            dir,
             cache_hash,
             journal,
             warnings,
             is_failing: false,
             is_marked_as_used: false,
             _lock: lock,
-        };
-        data.warn_if_records_are_elsewhere();
-        Ok(data)
-    }
-
-    /// Tells the user how to move the records of another network here, if this one has none.
-    fn warn_if_records_are_elsewhere(&mut self) {
-        let has_held_records = Prefix::WITH_VALUES.iter().any(|prefix| self.cache_path(*prefix).exists());
-        if has_held_records || !self.journal.records().by_key.is_empty() {
-            return;
-        }
-
-        let has_records = |path: &PathBuf| {
-            journal::load(path).is_ok_and(|contents| contents.is_some_and(|found| !found.records.by_key.is_empty()))
-        };
-        let journals = layout::journals(&self.dir).filter(has_records);
-        let newest = journals.max_by_key(|path| path.metadata().and_then(|metadata| metadata.modified()).ok());
-        let name = newest.as_deref().and_then(Path::file_name).map(|name| name.display().to_string());
-
-        let mut renames = Vec::from_iter(name.map(|name| (name, Prefix::Records.file_name(self.network.hash()))));
-        renames.extend(layout::held_renames(&self.dir, &self.cache_hash));
-        if !renames.is_empty() {
-            self.warnings.push(Warning::Data(DataWarning::OtherNetwork { dir: display_path(&self.dir), renames }));
-        }
+        })
     }
 
     /// Returns whether `path` leads to one of the files that a node keeps in the data directory `dir`.
@@ -186,11 +166,37 @@ impl DataDir {
     }
 
     pub(crate) fn received_log(&self) -> Log {
-        Log::new(self.cache_path(Prefix::Received), self.cache_path(Prefix::ReceivedOld), self.cache_path(Prefix::Held))
+        Log::new(&self.dir, &self.cache_hash)
     }
 
     fn cache_path(&self, prefix: Prefix) -> PathBuf {
-        self.dir.join(prefix.file_name(&self.cache_hash))
+        prefix.path(&self.dir, &self.cache_hash)
+    }
+
+    /// Remembers that a `--peer` has responded. `resolved` is where its DNS name has led, if it has one.
+    pub(crate) fn remember_peer(&mut self, peer: PeerId, address: &Multiaddr, resolved: Option<&Multiaddr>) {
+        if self.named_peers.iter().any(|named| named.addresses.first() == Some(address)) {
+            return;
+        }
+        let named = SavedPeer { peer, addresses: [address].into_iter().chain(resolved).cloned().collect() };
+        let path = self.cache_path(Prefix::Used);
+        let result = self.mark_as_used().and_then(|()| {
+            let line = serde_json::to_string(&named)? + "\n";
+            AppendFile::open(&path)?.append(line.as_bytes(), Durability::Buffered)
+        });
+        if let Err(error) = result {
+            self.warnings.push(Warning::Data(cache::not_written(&path, &error)));
+        }
+        self.named_peers.push(named);
+    }
+
+    /// Runs with and without mDNS share the journal, so another file must show which of them it belongs to.
+    fn mark_as_used(&mut self) -> io::Result<()> {
+        if !self.is_marked_as_used {
+            membership::write_used_file(&self.cache_path(Prefix::Used), &self.named_peers)?;
+            self.is_marked_as_used = true;
+        }
+        Ok(())
     }
 
     /// Returns the warnings that have accumulated since the last call.
@@ -345,12 +351,8 @@ impl DataDir {
 
     fn append(&mut self, entry: JournalEntry, durability: Durability) -> io::Result<()> {
         self.restore_journal()?;
-
-        // Runs with and without mDNS share the journal, so another file must show which of them changed it last.
-        if durability == Durability::Synced && !self.is_marked_as_used {
-            let header = cache::header_line(time_of_day::now())?;
-            disk::replace(&self.cache_path(Prefix::Used), |file| file.write_all(header.as_bytes()))?;
-            self.is_marked_as_used = true;
+        if durability == Durability::Synced {
+            self.mark_as_used()?;
         }
         self.journal.append(entry, durability)
     }
@@ -359,28 +361,6 @@ impl DataDir {
         self.warnings.extend(self.journal.restore_if_changed()?);
         Ok(())
     }
-}
-
-fn lock_dir(dir: &Path, owner: &LockOwner, lock_file: LockFn) -> Result<DirLock, Error> {
-    let io_error = |source| Error::Io { path: dir.to_owned(), source };
-    let path = dir.join(LOCK_FILE);
-    if lock::has_other_contents(&path) && layout::journals(dir).next().is_none() {
-        return Err(Error::ForeignLock(path));
-    }
-
-    create_private_dir(dir).map_err(io_error)?;
-    DirLock::acquire(&path, owner, lock_file).map_err(|error| match error {
-        LockError::Held(owner) => Error::InUse { dir: dir.to_owned(), owner },
-        LockError::Io(source) => io_error(source),
-    })
-}
-
-/// Creates a directory that only its owner can access, unless it already exists.
-fn create_private_dir(dir: &Path) -> io::Result<()> {
-    let mut builder = DirBuilder::new();
-    #[cfg(unix)]
-    std::os::unix::fs::DirBuilderExt::mode(&mut builder, 0o700);
-    builder.recursive(true).create(dir)
 }
 
 #[cfg(test)]

@@ -42,7 +42,11 @@ const CONFIG_ENV_VAR: &str = "KADSCOPE_CONFIG";
 const TOP_LEVEL_SETTINGS: [&str; 4] = ["theme", "mouse", "ascii", "present"];
 
 /// The options that a section cannot set, because they are top-level settings or select what the program does.
-const EXCLUDED_OPTIONS: [&str; 9] = ["help", "version", "config", "theme", "ascii", "present", "script", "ids", "bits"];
+const EXCLUDED_OPTIONS: [&str; 10] =
+    [MOVE_DATA, "help", "version", "config", "theme", "ascii", "present", "script", "ids", "bits"];
+
+/// In the file, this option would let any mistyped start move the data directory.
+const MOVE_DATA: &str = "move-data";
 
 /// The options that describe a network. `--network` on the command line overrides all of them.
 const NETWORK_OPTIONS: [&str; 7] = ["network", "protocol", "bootstrap", "mode", "peer", "swarm-key", "mdns"];
@@ -575,6 +579,10 @@ fn describe_typographic_char(c: char) -> Option<String> {
 fn describe_unknown_setting(name: &str, section: SectionName, options: &[Arg]) -> String {
     if TOP_LEVEL_SETTINGS.contains(&name) {
         return "this setting must come before the first section".to_owned();
+    }
+
+    if name == MOVE_DATA {
+        return "pass --move-data on the command line instead, for the start that moves the directory".to_owned();
     }
 
     let mut known_names: Vec<&str> = options.iter().filter_map(Arg::get_long).collect();

@@ -134,6 +134,9 @@ pub(super) struct Options {
     #[arg(long, value_name = "DIR", value_parser = path_parser())]
     #[arg(help_heading = help::IDENTITY)]
     pub(super) data: Option<PathBuf>,
+    /// Let the data directory move to another network, which then gets its values. Without this, such a start is refused
+    #[arg(long, help_heading = help::IDENTITY)]
+    pub(super) move_data: bool,
     /// Bucket size and replication factor [default: 20, or 4 in the tour and lessons]
     #[arg(long, value_name = "1..20", value_parser = parse_bucket_size)]
     #[arg(help_heading = help::KADEMLIA)]
@@ -308,6 +311,7 @@ impl Options {
             name: overrides.name.or(self.name),
             identity: overrides.identity.or(self.identity),
             data: overrides.data.or(self.data),
+            move_data: overrides.move_data || self.move_data,
             k: overrides.k.or(self.k),
             alpha: overrides.alpha.or(self.alpha),
             disjoint_paths: overrides.disjoint_paths || self.disjoint_paths,
@@ -391,9 +395,9 @@ impl Options {
     pub(super) fn into_node_session(self, user: &LockOwner) -> Result<session::Config, Error> {
         let folder = self.data.clone();
         let key_path = self.identity.clone();
-        let mdns = self.mdns.choice();
+        let options = node::DataOptions { mdns: self.mdns.choice(), may_move: self.move_data };
         let mut node = self.into_node_config(Keypair::generate_ed25519());
-        let data = folder.map(|folder| node.open_data(&folder, user, mdns)).transpose()?;
+        let data = folder.map(|folder| node.open_data(&folder, user, options)).transpose()?;
 
         if let Some(path) = key_path.or_else(|| Some(data?.lock().identity_path())) {
             node.identity = identity::load_or_create(&path)?;

@@ -93,8 +93,8 @@ pub(crate) fn off_message(state: &State, demo: &DemoNetwork) -> String {
     } else if state.session.program.is_some() {
         "start a node with `kadscope`. This program does not report its own mDNS"
     } else {
-        "start a regular node with --mdns. It is off with `inspect`, on a public --network, and with --no-mdns, \
-         which the configuration file can also set"
+        "start a regular node with --mdns (with --data, also --move-data). The local network then gets its values. \
+         mDNS is off with `inspect`, on a public --network, and with --no-mdns, which the configuration file can also set"
     };
     format!("mDNS is off: to enable it, {advice}.")
 }

@@ -8,6 +8,7 @@
 mod address_changes;
 mod announcer;
 mod cluster;
+mod data_dir;
 mod diagnostics;
 mod firewall;
 mod forwarded_port;

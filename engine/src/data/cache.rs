@@ -138,6 +138,18 @@ impl<T: Serialize + DeserializeOwned> CacheFile<T> {
         }
     }
 
+    /// Returns the entries that can be read, without reporting damage or changing any file.
+    pub(super) fn readable_entries(&self) -> Vec<T> {
+        let mut entries = Vec::new();
+        self.peek(|entry, _| entries.push(entry));
+        entries
+    }
+
+    /// Like [`Self::read`], but without reporting damage or changing any file.
+    pub(super) fn peek(&self, visit: impl FnMut(T, Duration)) {
+        let _ = self.read_entries(visit);
+    }
+
     fn read_entries(&self, mut visit: impl FnMut(T, Duration)) -> Result<(), ReadError> {
         let (mut reader, saved_at) = open(&self.path)?;
         let age = time_of_day::now().duration_since(saved_at).unwrap_or_default();

@@ -17,8 +17,9 @@ use super::{
     records::{FORMAT_VERSION, JournalEntry, SavedRecords},
 };
 use crate::{
+    dht::Digest,
     encoding::{MAX_LINE_BYTES, NormalizingReader, UTF8_BOM},
-    event::{DataWarning, Warning},
+    event::{DataWarning, RecordKind, Warning},
     time_of_day,
 };
 
@@ -151,7 +152,7 @@ fn create(path: &Path, network_hash: &str, records: &SavedRecords) -> io::Result
 /// Returns the path and the contents of a network's journal. A hash in a name outranks the one in the header, so that
 /// renaming a file moves its records.
 fn select(dir: &Path, network: &Network, warnings: &mut Vec<Warning>) -> Result<(PathBuf, JournalContents), Error> {
-    let own_path = dir.join(Prefix::Records.file_name(network.hash()));
+    let own_path = Prefix::Records.path(dir, network.hash());
     if let Some(contents) = load(&own_path)? {
         return Ok((own_path, contents));
     }
@@ -163,7 +164,8 @@ fn select(dir: &Path, network: &Network, warnings: &mut Vec<Warning>) -> Result<
         return Ok((path, JournalContents::default()));
     };
     let last_saved = || layout::caches_newest_first(dir).into_iter().next().map(|(_, hash)| hash);
-    let Some(other) = contents.network.clone().or_else(last_saved).filter(|hash| !network.has_hash(hash)) else {
+    let Some(other) = contents.network.clone().or_else(last_saved).filter(|hash| !network.hashes().contains(hash))
+    else {
         return Ok((path, contents));
     };
 
@@ -173,6 +175,18 @@ fn select(dir: &Path, network: &Network, warnings: &mut Vec<Warning>) -> Result<
     }
     warn_if_rotated(dir, &own_path, warnings);
     Ok((own_path, JournalContents::default()))
+}
+
+/// Returns the digests of the keys of a network's own values, without changing any file.
+pub(super) fn read_value_keys(dir: &Path, network: &Network) -> Result<Vec<Digest>, Error> {
+    let is_own =
+        |contents: &JournalContents| contents.network.as_ref().is_none_or(|hash| network.hashes().contains(hash));
+    let contents = match load(&Prefix::Records.path(dir, network.hash()))? {
+        Some(contents) => contents,
+        None => load(&dir.join(JOURNAL_FILE))?.filter(is_own).unwrap_or_default(),
+    };
+    let values = contents.records.by_key.into_keys().filter(|(kind, _)| *kind == RecordKind::Value);
+    Ok(values.map(|(_, key)| Digest::new(key.bytes())).collect())
 }
 
 /// Reads a journal. Returns `None` if it does not exist.

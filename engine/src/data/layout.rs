@@ -27,7 +27,7 @@ pub(super) enum Prefix {
     ReceivedOld,
     Dropped,
     Peers,
-    /// A header whose time shows when a run with this hash last began to change the journal.
+    /// Each `--peer` that has responded, after a header whose time shows when a run last began to save with this hash.
     Used,
 }
 
@@ -38,6 +38,10 @@ impl Prefix {
 
     pub(super) fn file_name(self, hash: &str) -> String {
         format!("{self}-{hash}.jsonl")
+    }
+
+    pub(super) fn path(self, dir: &Path, hash: &str) -> PathBuf {
+        dir.join(self.file_name(hash))
     }
 
     /// Splits the name of a file, or of its temporary replacement, into its prefix and its hash.
@@ -61,13 +65,14 @@ pub enum Discovery {
 pub struct Network {
     hash: String,
     has_swarm_key: bool,
+    pub is_public: bool,
 }
 
 impl Network {
     /// `name` is the argument of `--network`.
     pub fn new(name: Option<&str>, protocol: &str, swarm_key_fingerprint: Option<&str>) -> Self {
         let settings = serde_json::json!([name, protocol, swarm_key_fingerprint]);
-        Self { hash: hash(&settings.to_string()), has_swarm_key: swarm_key_fingerprint.is_some() }
+        Self { hash: hash(&settings.to_string()), has_swarm_key: swarm_key_fingerprint.is_some(), is_public: false }
     }
 
     pub(super) fn hash(&self) -> &str {
@@ -84,16 +89,22 @@ impl Network {
         }
     }
 
-    pub(super) fn has_hash(&self, hash: &str) -> bool {
-        hash == self.hash || self.discovery_of(hash).is_some()
+    /// Returns the hash that the files with values have during `--move-data`.
+    pub(super) fn moving_hash(&self) -> String {
+        hash(&format!("{} moving", self.hash))
     }
 
-    fn discovery_of(&self, hash: &str) -> Option<Discovery> {
+    /// Returns every hash that a file of this network can have.
+    pub(super) fn hashes(&self) -> [String; 4] {
+        [self.cache_hash(Discovery::Mdns), self.cache_hash(Discovery::Named), self.hash.clone(), self.moving_hash()]
+    }
+
+    pub(super) fn discovery_of(&self, hash: &str) -> Option<Discovery> {
         [Discovery::Mdns, Discovery::Named].into_iter().find(|discovery| self.cache_hash(*discovery) == hash)
     }
 
     /// Returns the kinds of run that have saved a peer or value of this network in `dir`, starting with the last.
-    pub fn saved_discoveries(&self, dir: &Path) -> Vec<Discovery> {
+    pub(super) fn saved_discoveries(&self, dir: &Path) -> Vec<Discovery> {
         let files = caches_newest_first(dir).into_iter().filter(|(prefix, _)| *prefix != Prefix::Dropped);
         let mut discoveries = Vec::new();
         for discovery in files.filter_map(|(_, hash)| self.discovery_of(&hash)) {
@@ -104,16 +115,22 @@ impl Network {
         discoveries
     }
 
-    /// Renames the caches of older releases, whose hash ignores mDNS, to `cache_hash`, unless those names are taken.
+    /// Gives `cache_hash` to the caches of no kind: those of a move, and those of older releases.
     pub(super) fn adopt_caches(&self, dir: &Path, cache_hash: &str) -> io::Result<()> {
-        for prefix in Prefix::CACHES {
-            let [old, new] = [&self.hash, cache_hash].map(|hash| dir.join(prefix.file_name(hash)));
-            if old.exists() && !new.exists() {
-                fs::rename(old, new)?;
-            }
-        }
-        Ok(())
+        rename_caches(dir, &self.moving_hash(), cache_hash)?;
+        rename_caches(dir, &self.hash, cache_hash)
     }
+}
+
+/// Changes the hash in the names of the caches, except where the new name is taken.
+pub(super) fn rename_caches(dir: &Path, from: &str, to: &str) -> io::Result<()> {
+    for prefix in Prefix::CACHES {
+        let [old, new] = [from, to].map(|hash| prefix.path(dir, hash));
+        if old.exists() && !new.exists() {
+            fs::rename(old, new)?;
+        }
+    }
+    Ok(())
 }
 
 fn hash(text: &str) -> String {
@@ -142,13 +159,14 @@ pub(super) fn journals(dir: &Path) -> impl Iterator<Item = PathBuf> {
 /// Returns the prefix and hash of each file with peers or their records.
 pub(super) fn caches_newest_first(dir: &Path) -> Vec<(Prefix, String)> {
     let mut files: Vec<_> = hashed_files(dir).filter(|(prefix, _)| *prefix != Prefix::Records).collect();
-    files.sort_by_cached_key(|(prefix, hash)| Reverse(saved_at(&dir.join(prefix.file_name(hash)))));
+    files.sort_by_cached_key(|(prefix, hash)| Reverse(saved_at(&prefix.path(dir, hash))));
     files
 }
 
-/// Returns the old and new names that would move the newest held records to `cache_hash`.
-pub(super) fn held_renames(dir: &Path, cache_hash: &str) -> Vec<(String, String)> {
-    let files = caches_newest_first(dir);
+/// Returns the old and new names that would move the newest held records of another network to `cache_hash`.
+pub(super) fn held_renames(dir: &Path, network: &Network, cache_hash: &str) -> Vec<(String, String)> {
+    let mut files = caches_newest_first(dir);
+    files.retain(|(_, hash)| !network.hashes().contains(hash));
     let Some((_, source)) = files.iter().find(|(prefix, _)| Prefix::WITH_VALUES.contains(prefix)) else {
         return Vec::new();
     };

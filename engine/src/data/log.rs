@@ -9,7 +9,7 @@
 //! began. Those lines are normally set aside as a whole file when it begins.
 
 use std::{
-    collections::BTreeMap,
+    collections::{BTreeMap, BTreeSet},
     fs::{self, File},
     io::{self, Read as _, Seek as _, SeekFrom},
     mem,
@@ -29,6 +29,7 @@ use tokio::{
 use super::{
     cache::{CacheFile, HeldContents, HeldRecord, SavedTombstone, header_line, not_written},
     disk::{self, AppendFile, Durability, remove_if_present},
+    layout::Prefix,
 };
 use crate::{
     dht::{Digest, Stamp, field},
@@ -84,6 +85,11 @@ impl LatestChanges {
         self.by_key.insert(key, (change, age));
     }
 
+    fn apply_entry(&mut self, Entry { at, change }: Entry) {
+        self.logged_at = self.logged_at.max(Some(at));
+        self.apply(change, time_of_day::now().duration_since(at).unwrap_or_default());
+    }
+
     pub(crate) fn into_values(self) -> impl Iterator<Item = (Change, Duration)> {
         self.by_key.into_values()
     }
@@ -118,7 +124,8 @@ pub(crate) struct Log {
 }
 
 impl Log {
-    pub(super) fn new(path: PathBuf, old_path: PathBuf, snapshot_path: PathBuf) -> Self {
+    pub(super) fn new(dir: &Path, hash: &str) -> Self {
+        let [snapshot_path, path, old_path] = Prefix::WITH_VALUES.map(|prefix| prefix.path(dir, hash));
         let limit = file_length(&snapshot_path) + SLACK_BYTES;
         Self { path, old_path, snapshot_path, writer: None, limit, is_capped: false, covered_length: 0, failure: None }
     }
@@ -132,12 +139,24 @@ impl Log {
         let results = [&self.old_path, &self.path].map(|path| {
             // If this fails, reading reports the reason or the line.
             let _ = drop_torn_line(path);
-            CacheFile::new(path.clone()).read(|Entry { at, change }, _| {
-                changes.logged_at = changes.logged_at.max(Some(at));
-                changes.apply(change, time_of_day::now().duration_since(at).unwrap_or_default());
-            })
+            CacheFile::new(path.clone()).read(|entry, _| changes.apply_entry(entry))
         });
         results.into_iter().filter_map(Result::err).collect()
+    }
+
+    /// Returns the digests of the keys whose values a start would restore, without changing any file.
+    pub(super) fn read_value_keys(&self) -> BTreeSet<Digest> {
+        let mut changes = LatestChanges::default();
+        CacheFile::new(self.snapshot_path.clone()).peek(|record: HeldRecord, age| {
+            if matches!(record.contents, HeldContents::Value { .. }) {
+                changes.apply(Change::Stored(record), age);
+            }
+        });
+        for path in [&self.old_path, &self.path] {
+            CacheFile::new(path.clone()).peek(|entry, _| changes.apply_entry(entry));
+        }
+        changes.by_key.retain(|_, (change, age)| matches!(change, Change::Stored(record) if record.expires_in > *age));
+        changes.by_key.into_keys().collect()
     }
 
     /// Returns whether a change can be expected to fit. If not, the reason is left for [`Self::take_failure`].
@@ -316,7 +335,7 @@ mod tests {
     use crate::dht::Version;
 
     fn log_in(dir: &Path) -> Log {
-        Log::new(dir.join("new.jsonl"), dir.join("old.jsonl"), dir.join("snapshot.jsonl"))
+        Log::new(dir, "hash")
     }
 
     fn stored(key: &str, version: u64, value: &[u8]) -> Change {

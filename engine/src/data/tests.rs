@@ -17,7 +17,7 @@ fn network() -> Network {
 }
 
 fn try_open(dir: &Path) -> Result<DataDir, Error> {
-    DataDir::open(dir, &owner(), network(), Discovery::Named)
+    DataDir::open(LockedDir::new(dir, &owner(), network())?, Discovery::Named)
 }
 
 fn open(dir: &Path) -> DataDir {
@@ -26,8 +26,8 @@ fn open(dir: &Path) -> DataDir {
 
 /// Opens a directory as if its file system did not support locks.
 fn open_without_locks(dir: &Path) -> DataDir {
-    let lock = lock_dir(dir, &owner(), |_| Ok(false)).expect("the directory is writable");
-    DataDir::open_locked(dir, lock, network(), Discovery::Named).expect("the directory can be opened")
+    let locked = LockedDir::with_lock_fn(dir, &owner(), network(), |_| Ok(false)).expect("the directory is writable");
+    DataDir::open(locked, Discovery::Named).expect("the directory can be opened")
 }
 
 /// Returns the kind, key and value of every record.

@@ -1,5 +1,6 @@
 //! Warnings about the data directory, which keeps a node's records and peers across restarts.
 
+use super::MdnsOffReason;
 use crate::{
     dht::{Key, name::display_key},
     format::{inflect, pluralize, preview_value},
@@ -77,9 +78,17 @@ pub enum DataWarning {
     #[error("{} expired while this node was stopped; see --record-ttl", pluralize(*.count, "saved value"))]
     #[strum(serialize = "data_expired")]
     Expired { count: usize },
+    /// An earlier release has left values of this network in files that this start does not use.
+    #[error("{dir} also has {} that this start does not use. To reach {}, {remedy}", pluralize(*.count, "value"), inflect(*.count, "it", "them"))]
+    #[strum(serialize = "data_unused")]
+    UnusedValues { dir: String, count: usize, remedy: String },
+    /// The directory has kept mDNS off, although no option says so.
+    #[error("{}", MdnsOffReason::SavedNetwork)]
+    #[strum(serialize = "data_without_mdns")]
+    WithoutMdns,
     /// The directory has no records for this network, but has some for another.
     #[error(
-        "{dir} has records only for another network, so check --network, --protocol, --swarm-key, --peer and --mdns. \
+        "{dir} has records only for another network, so check --network, --protocol and --swarm-key. \
          To move them to this network, stop the node and rename {}",
         .renames.iter().map(|(old, new)| format!("{old} to {new}")).collect::<Vec<_>>().join(", ")
     )]

@@ -24,14 +24,17 @@ pub enum MdnsOffReason {
 
 impl fmt::Display for MdnsOffReason {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let (cause, remedy) = match self {
-            Self::NamedPeers => ("you have named peers", "To merge their network with the local one, add --mdns"),
-            Self::Loopback => ("this node listens only on loopback", "To join the local network, add --mdns"),
-            Self::SavedNetwork => {
-                ("the data directory was last used without it", "To join the local network instead, add --mdns")
-            }
+        let cause = match self {
+            Self::NamedPeers => "you have named peers",
+            Self::Loopback => "this node listens only on loopback",
+            Self::SavedNetwork => "the data directory has joined its network without it",
         };
-        write!(f, "mDNS is off because {cause}. {remedy}")
+        let options =
+            if *self == Self::SavedNetwork { "--mdns --move-data" } else { "--mdns (with --data, also --move-data)" };
+        write!(
+            f,
+            "mDNS is off because {cause}. To join the local network, which then gets this node's values, add {options}"
+        )
     }
 }
 

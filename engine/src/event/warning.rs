@@ -360,7 +360,7 @@ impl Warning {
     ///
     /// # Panics
     /// This function does not panic, because the peer ID and the address that it parses are constants.
-    pub fn samples() -> [Self; 52] {
+    pub fn samples() -> [Self; 54] {
         let peer = || PeerId::from_bytes(&[0, 1, 7]).expect("an identity multihash");
         let file = || "FILE".to_owned();
         let reason = || "the reason".to_owned();
@@ -442,6 +442,12 @@ impl Warning {
             Self::CommandsRefused { count: 7 },
             Self::StoreFull { limit: 1_024 },
             Self::Data(DataWarning::Expired { count: 5 }),
+            Self::Data(DataWarning::UnusedValues {
+                dir: "data".to_owned(),
+                count: 7,
+                remedy: "start with --no-mdns".to_owned(),
+            }),
+            Self::Data(DataWarning::WithoutMdns),
         ]
     }
 }

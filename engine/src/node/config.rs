@@ -13,12 +13,12 @@ use super::{
 };
 use crate::{
     command::ModeChoice,
-    data::{self, DataDir, LockOwner, Network, SharedDataDir},
+    data::{self, DataDir, LockOwner, LockedDir, Network, SharedDataDir},
     dht::{
         ALPHA, AddressScope, MAX_K, Mode, NodeEvent, PROTOCOL, PeerId, RECORD_TTL, REPLICATION_INTERVAL,
         REPROVIDE_INTERVAL, REPUBLISH, SessionInfo,
     },
-    event::{Event, Warning},
+    event::{DataWarning, Event, MdnsOffReason, Warning},
 };
 
 /// Which records the nodes of a network accept.
@@ -51,6 +51,15 @@ impl fmt::Display for SlowAfter {
             Self::Off => f.write_str("off"),
         }
     }
+}
+
+/// What the user has chosen about the network of a data directory.
+#[derive(Clone, Copy, Debug)]
+pub struct DataOptions {
+    /// The last of `--mdns` and `--no-mdns`.
+    pub mdns: Option<bool>,
+    /// Whether the directory may move to another network.
+    pub may_move: bool,
 }
 
 /// The settings that a node is started with.
@@ -212,19 +221,30 @@ impl Config {
     /// Opens the data directory for this node's network, and decides on mDNS with regard to it.
     ///
     /// # Errors
-    /// Returns an error if the directory cannot be used.
+    /// Returns an error if the directory cannot be used, or has joined another network than this node would.
     pub fn open_data(
         &mut self,
         dir: &Path,
         owner: &LockOwner,
-        mdns: Option<bool>,
+        options: DataOptions,
     ) -> Result<SharedDataDir, data::Error> {
         let fingerprint = self.security.swarm_key.as_ref().map(SwarmKey::fingerprint);
-        let network = Network::new(self.network_name.as_deref(), &self.protocol, fingerprint.as_deref());
-        let discovery;
-        (self.mdns, discovery) = choose_discovery(self.discovery_settings(mdns), &network.saved_discoveries(dir));
+        let mut network = Network::new(self.network_name.as_deref(), &self.protocol, fingerprint.as_deref());
+        network.is_public = self.is_public;
+        let locked = LockedDir::new(dir, owner, network)?;
 
-        let data = Arc::new(Mutex::new(DataDir::open(dir, owner, network, discovery)?));
+        let settings = self.discovery_settings(options.mdns);
+        let (mdns, discovery) = choose_discovery(settings, &locked.saved_discoveries());
+        if settings.access == Access::Open {
+            let peers: Vec<Multiaddr> = self.named_peers().cloned().collect();
+            locked.admit(discovery, &peers, options.may_move)?;
+        }
+        self.mdns = mdns;
+        if mdns.off_reason() == Some(MdnsOffReason::SavedNetwork) {
+            self.warnings.push(Warning::Data(DataWarning::WithoutMdns));
+        }
+
+        let data = Arc::new(Mutex::new(DataDir::open(locked, discovery)?));
         self.data = Some(data.clone());
         Ok(data)
     }

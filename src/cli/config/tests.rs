@@ -293,6 +293,7 @@ fn errors_name_line_setting_and_fix() {
         ("[node]\npeer = [1]", "2: `peer = [1]`: expected a quoted string"),
         ("[node]\npeer = ['10.0.0.1']", "the port is missing after 10.0.0.1; run `id`"),
         (&format!("theme = '{}'", "x".repeat(200_000)), "xxx…`: unknown theme"),
+        ("[node]\nmove-data = true", "2: `move-data = true`: pass --move-data on the command line"),
         ("[node]\nno-mdns = 'yes'", "2: `no-mdns = 'yes'`: expected true or false"),
         (
             "[node]\nnetwork = 'mine'",

@@ -7,7 +7,7 @@
 use std::{fs, path::Path};
 
 use kadscope_engine::{
-    data::{DataDir, Discovery, LockOwner, Network},
+    data::{DataDir, Discovery, LockOwner, LockedDir, Network},
     dht::{Key, PROTOCOL},
     event::RecordKind,
 };
@@ -20,7 +20,8 @@ const FILES: [&str; 4] =
 
 fn open(dir: &Path) -> Result<DataDir, String> {
     let network = Network::new(None, PROTOCOL, None);
-    DataDir::open(dir, &LockOwner::current_process("serve", None), network, Discovery::Named)
+    LockedDir::new(dir, &LockOwner::current_process("serve", None), network)
+        .and_then(|locked| DataDir::open(locked, Discovery::Named))
         .map_err(|error| error.to_string())
 }
 

@@ -19,7 +19,7 @@ fn run_script(lan: &Lan, host: usize, options: &[&str], commands: &[&str]) -> (b
     (output.status.success(), combined_output(&output))
 }
 
-fn start_stranger(lan: &Lan, host: usize) -> Laptop {
+pub(super) fn start_stranger(lan: &Lan, host: usize) -> Laptop {
     let stranger = Laptop::start(lan, host, &[]);
     stranger.wait_for("listening");
     stranger
@@ -44,8 +44,10 @@ fn script_whose_peer_is_down_does_not_store_on_a_stranger() {
     }
     assert_not_contains(&stranger.run("records"), "secret");
 
-    let (is_ok, output) = run_script(&lan, 1, &["--peer", "10.99.0.1:9", "--mdns", "--ready", "5s"], &["put shared 1"]);
-    assert!(is_ok, "{output}");
+    for options in [["--peer", "10.99.0.1:9"], ["--listen", "/ip4/127.0.0.1/tcp/0"]] {
+        let (is_ok, output) = run_script(&lan, 1, &[&options[..], &["--mdns"]].concat(), &["put shared 1"]);
+        assert!(is_ok, "{output}");
+    }
 }
 
 #[test]
@@ -113,38 +115,6 @@ fn brief_script_is_a_client_unless_it_shows_that_it_will_stay() {
         let node = lan.start(1, &[&["run", "--json", "--ready", "0"], options].concat());
         assert_contains(&node.wait_for(r#""event":"session""#), &format!(r#""mode":"{mode}""#));
     }
-}
-
-#[test]
-fn data_directory_continues_in_the_kind_of_network_that_it_was_last_used_in() {
-    let Some(lan) = create_lan(3) else { return };
-    let mut stranger = start_stranger(&lan, 2);
-    let server = Laptop::start(&lan, 3, &["--no-mdns", "--listen", "/ip4/0.0.0.0/tcp/4001"]);
-    let server_id = server.wait_for("session")["peer"].as_str().expect("a peer ID").to_owned();
-    server.wait_for("listening");
-    let dir = temp_dir();
-    let data = dir.path().display().to_string();
-    let run = |options: &[&str], lines: &[&str]| run_script(&lan, 1, &[&["--data", &data], options].concat(), lines).1;
-
-    assert_contains(&run(&[], &["closest a"]), "1 found");
-    assert_contains(&run(&["--peer", "10.99.0.3:4001"], &["put secret 1"]), "1 of 1 peer");
-    let output = run(&[], &["put secret 2", "mdns"]);
-    assert_contains(&output, "1 of 1 peer");
-    assert_contains(&output, "mDNS is off because the data directory was last used without it");
-    assert_not_contains(&stranger.run("records"), "secret");
-
-    // Without a peer to name, --no-mdns leads back from the local network.
-    assert_contains(&run(&["--mdns"], &["closest a"]), "1 found");
-    assert_contains(&run(&["--no-mdns"], &["peers"]), &server_id);
-}
-
-#[test]
-fn value_that_reached_no_named_peer_is_not_sent_to_the_lan_instead() {
-    let Some(lan) = create_lan(1) else { return };
-    let dir = temp_dir();
-    let data = dir.path().display().to_string();
-    run_script(&lan, 1, &["--data", &data, "--ready", "0", "--peer", "127.0.0.1:9"], &["put secret 1"]);
-    assert_contains(&run_script(&lan, 1, &["--data", &data, "--ready", "0"], &["mdns"]).1, "mDNS is off");
 }
 
 #[test]

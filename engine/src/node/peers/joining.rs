@@ -14,6 +14,14 @@ impl Peers {
         }
     }
 
+    /// Lets the data directory remember a server that has responded, if the user has named it.
+    pub(super) fn remember_if_named(&self, ctx: &Context, peer: PeerId) {
+        let Some(data) = &ctx.config.data else { return };
+        for address in ctx.config.named_peers().filter(|address| self.leads_to(address, peer)) {
+            data.lock().remember_peer(peer, address, ctx.kademlia().resolved_address(&peer));
+        }
+    }
+
     fn contact(&self, address: &Multiaddr) -> Contact {
         let peers = self.connected.iter().filter(|(peer, _)| self.leads_to(address, **peer));
         let contacts = peers.map(|(_, connected)| match connected.is_server {

@@ -12,7 +12,7 @@ use std::{
 };
 
 use kadscope_engine::{
-    data::{DataDir, Discovery, LockOwner, Network, SharedDataDir},
+    data::{DataDir, Discovery, LockOwner, LockedDir, Network, SharedDataDir},
     dht::{Cause, Kind, NodeEvent, PROTOCOL, PeerId},
     event::{Event, RecordKind},
     node,
@@ -66,7 +66,8 @@ fn reported_peer_id(data_dir: &Path, args: &[&str]) -> String {
 /// Opens a data directory that is no longer in use.
 pub(super) fn open_data(data_dir: &Path) -> DataDir {
     let owner = LockOwner::current_process("a test", None);
-    DataDir::open(data_dir, &owner, Network::new(None, PROTOCOL, None), Discovery::Named)
+    LockedDir::new(data_dir, &owner, Network::new(None, PROTOCOL, None))
+        .and_then(|locked| DataDir::open(locked, Discovery::Named))
         .unwrap_or_else(|error| panic!("{error}"))
 }
 

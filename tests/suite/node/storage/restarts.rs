@@ -12,7 +12,7 @@ use kadscope_engine::{
     data::{LockOwner, SharedDataDir},
     dht::{Failure, Kind, Multiaddr, NodeEvent, RECORD_TTL, Version},
     event::Event,
-    node::Config,
+    node::{Config, DataOptions},
     state::{State, notices::NoticeKind},
 };
 use libp2p::identity::Keypair;
@@ -36,11 +36,12 @@ pub(super) struct Machine {
     dir: TempDir,
     identity: Keypair,
     data: Option<SharedDataDir>,
+    may_move: bool,
 }
 
 impl Machine {
     pub(super) fn new() -> Self {
-        Self { dir: temp_dir(), identity: new_identity(), data: None }
+        Self { dir: temp_dir(), identity: new_identity(), data: None, may_move: false }
     }
 
     /// Starts the node on a new port.
@@ -48,7 +49,8 @@ impl Machine {
         NodeHarness::start_isolated(|config| {
             config.identity = self.identity.clone();
             configure(config);
-            let data = config.open_data(self.dir.path(), &LockOwner::current_process("a test", None), Some(false));
+            let options = DataOptions { mdns: Some(false), may_move: self.may_move };
+            let data = config.open_data(self.dir.path(), &LockOwner::current_process("a test", None), options);
             self.data = Some(data.expect("the directory should open"));
         })
         .await
@@ -387,6 +389,7 @@ async fn publisher_sends_again_what_is_missing_and_overwrites_nothing() {
     second.wait_for_table_size(1).await;
     second.run_ok("put intact 1").await;
 
+    machine.may_move = true;
     let mut node = machine.start(|config| config.peers = vec![first.address(), second.address()]).await;
     second.wait_for_state(|state| state.records.len() == 3).await;
     assert_eq!(held_value(&second.state, "missing").as_deref(), Some("1"));
