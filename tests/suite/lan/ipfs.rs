@@ -101,3 +101,21 @@ fn public_network_is_told_no_private_address() {
         observer.wait_for(r#""event":"disconnected""#);
     }
 }
+
+#[test]
+fn public_provider_returns_no_private_address() {
+    let Some(lan) = Lan::new(&["5.1.0.1/8", "5.2.0.1/8"].map(String::from)) else { return };
+    lan.run_ip(2, &["addr", "add", "192.168.1.2/24", "dev", "lan"]);
+    let join = ["run", "--network", "ipfs", "--ready", "0", "--bootstrap", "5.1.0.1:9", "--mode", "server"];
+    let mut provider = lan.start(2, &[&join[..], &["--listen", "/ip4/0.0.0.0/tcp/4001", "--json", "-"]].concat());
+    provider.wait_for_all(&["/ip4/5.2.0.1/tcp/4001", "/ip4/192.168.1.2/tcp/4001"]);
+    provider.send_line("provide film");
+    provider.wait_for("command_finished");
+
+    let reader = lan.start(1, &["run", "--json", "--ready", "2m", "--peer", "5.2.0.1:4001", "-c", "providers film"]);
+    let result = reader.read_until(|line| {
+        assert!(!line.contains("192.168."), "{line}");
+        line.contains("command_finished")
+    });
+    assert!(result.contains("providers film: 1 peer"), "{result}");
+}
