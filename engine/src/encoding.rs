@@ -71,9 +71,22 @@ pub fn read_limited(file: &File, max_bytes: u64) -> io::Result<Vec<u8>> {
 ///
 /// Returns `None` if the bytes are not valid text.
 pub fn decode(bytes: &[u8]) -> Option<String> {
-    refuse_unmarked_utf16(bytes).ok()?;
+    try_decode(bytes).ok()
+}
+
+/// Like [`decode`], but says what is wrong with the file.
+///
+/// # Errors
+/// Returns an error if the bytes are not valid text.
+pub fn try_decode(bytes: &[u8]) -> Result<String, LineError> {
+    refuse_unmarked_utf16(bytes)?;
     let (text, _, has_errors) = encoding_rs::UTF_8.decode(bytes);
-    (!has_errors).then(|| text.trim_start_matches(BOM).replace("\r\n", "\n").replace('\r', "\n"))
+    let text = text.trim_start_matches(BOM).replace("\r\n", "\n").replace('\r', "\n");
+    if has_errors {
+        let index = text.lines().position(|line| line.contains(char::REPLACEMENT_CHARACTER)).unwrap_or_default();
+        return Err(LineError::NotUtf8 { line: index + 1, is_file: true });
+    }
+    Ok(text)
 }
 
 /// A reader that converts text to UTF-8 with LF line endings. Its first read waits for three bytes.

@@ -1,6 +1,9 @@
 //! Reads script files and validates their commands before any of them runs.
 
-use std::path::{Path, PathBuf};
+use std::{
+    fs::File,
+    path::{Path, PathBuf},
+};
 
 use super::Outline;
 use crate::script::variables::find_misspelled_variable;
@@ -10,11 +13,13 @@ use kadscope_engine::{
         parse_node_index, strip_decorations,
     },
     dht::{IdSpace, PeerId, id_space::is_number, name::parse_typed_address, peer_id_from_address},
-    encoding::{LineError, Lines},
+    encoding::{self, LineError, Lines},
     format::sanitize_input,
     recording::is_recording_file,
 };
 
+/// The size limit for any script file, which is several times what it takes to fill a store with the largest values.
+const MAX_SCRIPT_BYTES: u64 = 256 * 1024 * 1024;
 /// The size limit for scripts that are played in the UI, which blocks while the file is read.
 const MAX_PLAYABLE_BYTES: u64 = 1024 * 1024;
 
@@ -115,8 +120,11 @@ fn read_checked_lines(path: &Path, network: Network) -> Result<Vec<String>, Scri
 fn read_lines(path: &Path, network: Network) -> Result<Vec<String>, ScriptError> {
     let read_error = |error| ScriptError::Unreadable(path.to_owned(), error);
 
+    let bytes = File::open(path).and_then(|file| encoding::read_limited(&file, MAX_SCRIPT_BYTES));
+    let text = encoding::try_decode(&bytes.map_err(|error| read_error(error.into()))?).map_err(read_error)?;
+
     let mut lines = Vec::new();
-    for line in Lines::open(path).map_err(read_error)? {
+    for line in Lines::new(text.as_bytes()) {
         let (line_number, line) = line.map_err(read_error)?;
         check_line(&line, network).map_err(|error| ScriptError::at_line(path, line_number, error))?;
 

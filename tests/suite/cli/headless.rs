@@ -707,6 +707,7 @@ fn binary_or_overlong_script_is_rejected() {
     for (bytes, error) in [
         (&b"get a\nget \xff\n"[..], ": line 2 is not UTF-8 text; save the file as UTF-8"),
         (b"\xff\xfeg\0e\0t\0", " line 1: get: missing key (usage: get KEY)"),
+        (b"\xff\xfe#\0\n\0#\0\0\xd8\n\0", ": line 2 is not UTF-8 text; save the file as UTF-8"),
         (overlong.as_bytes(), ": line 3 is longer than 1 MiB"),
     ] {
         let script = dir.write("script.kad", bytes);
