@@ -2,15 +2,31 @@
 
 use kadscope_engine::{
     command::{Command, Expectation, NodeCommand},
+    dht::{Kind, SignedValue, describe_record_value},
     event::{CommandId, verdict::OutcomeCode},
     format::confusable,
+    state::Query,
 };
+
+/// A longer word is probably an ID or a hash, of which people type only a part.
+const MAX_WORD_CHARS: usize = 20;
 
 /// The result of a command, as `expect` sees it.
 pub(crate) struct CheckedResult {
     pub(crate) outcome: OutcomeCode,
     /// The text of the result, followed by the values that the command found.
     pub(crate) output: String,
+    /// After `get`, the chosen value, which is empty if there is none.
+    pub(crate) value: Option<String>,
+}
+
+/// Returns what [`CheckedResult::value`] is after a query.
+pub(crate) fn chosen_value(query: &Query) -> Option<String> {
+    let value = query.best_value().map_or(&[][..], |(value, _)| value);
+    (query.kind == Kind::Get).then(|| match SignedValue::decode(&query.key, value) {
+        Some(_) => describe_record_value(&query.key, value, query.wall_clock_start),
+        None => String::from_utf8_lossy(value).into_owned(),
+    })
 }
 
 /// The results that the last command has produced. Lists, waits and the like do not count as commands here.
@@ -44,25 +60,36 @@ impl LastResult {
     pub(crate) fn check(&self, expected: &Expectation) -> Result<String, String> {
         let results = || self.finished_query.iter().chain(&self.own);
         let output = results().map(|result| result.output.as_str()).collect::<Vec<_>>().join("\n");
-        check(expected, results().next().map(|result| result.outcome), &output)
+        let first = results().next();
+        check(expected, first.map(|result| result.outcome), &output, first.and_then(|result| result.value.as_deref()))
     }
 }
 
-pub(crate) fn check(expected: &Expectation, outcome: Option<OutcomeCode>, output: &str) -> Result<String, String> {
+pub(crate) fn check(
+    expected: &Expectation,
+    outcome: Option<OutcomeCode>,
+    output: &str,
+    value: Option<&str>,
+) -> Result<String, String> {
     let headline = output.lines().next().unwrap_or("no result yet");
     let actual = outcome.map_or("none", OutcomeCode::word);
 
     match expected {
-        Expectation::Text(text) if output.contains(text) => Ok(format!("expect: found {text}")),
         Expectation::Text(text) => {
-            let hint = match confusable::find_confusable(text, output) {
-                Some(lookalike) => {
-                    format!(
-                        ". The result contains similar-looking text with {}",
-                        confusable::describe_difference(text, lookalike)
-                    )
-                }
-                None => String::new(),
+            // A count in the result must not pass for the value.
+            let searched = value.filter(|_| is_decimal_number(text)).unwrap_or(output);
+            if has_match(searched, text) {
+                return Ok(format!("expect: found {text}"));
+            }
+            let hint = if searched.contains(text) {
+                ". It is only a part of a longer word or number there".to_owned()
+            } else if output.contains(text) {
+                ". After `get`, a number must be in the value".to_owned()
+            } else if let Some(lookalike) = confusable::find_confusable(text, output) {
+                let difference = confusable::describe_difference(text, lookalike);
+                format!(". The result contains similar-looking text with {difference}")
+            } else {
+                String::new()
             };
             Err(format!("expect: {text} not found in: {headline}{hint}"))
         }
@@ -82,6 +109,88 @@ pub(crate) fn check(expected: &Expectation, outcome: Option<OutcomeCode>, output
         }
         Expectation::NotOutcome(code) => {
             Err(format!("expect: expected any outcome except {}: {headline}", code.word()))
+        }
+    }
+}
+
+fn is_decimal_number(text: &str) -> bool {
+    let digits = text.strip_prefix(['-', '+']).unwrap_or(text).replacen('.', "", 1);
+    !digits.is_empty() && digits.bytes().all(|byte| byte.is_ascii_digit())
+}
+
+/// Returns whether `text` occurs without starting inside a word, or starting or ending inside a number. It may end
+/// inside a word, so that `20 peer` matches `20 peers`.
+fn has_match(output: &str, text: &str) -> bool {
+    let output = output.as_bytes();
+    let mut starts = (0..=output.len()).filter(|start| output[*start..].starts_with(text.as_bytes()));
+    starts.any(|start| {
+        let [start, end] = [start, start + text.len()].map(|offset| Cut::new(output, offset));
+        let is_whole_start = !start.splits_word() && !start.splits_number();
+        (is_whole_start || start.splits_long_word()) && (!end.splits_number() || end.splits_long_word())
+    })
+}
+
+/// A position between two bytes of a text.
+struct Cut<'a> {
+    before: &'a [u8],
+    after: &'a [u8],
+}
+
+impl<'a> Cut<'a> {
+    fn new(text: &'a [u8], offset: usize) -> Self {
+        let (before, after) = text.split_at(offset);
+        Self { before, after }
+    }
+
+    fn splits_word(&self) -> bool {
+        self.before.last().is_some_and(is_word_byte) && self.after.first().is_some_and(is_word_byte)
+    }
+
+    fn splits_long_word(&self) -> bool {
+        let before = self.before.iter().rev().take(MAX_WORD_CHARS).take_while(|byte| is_word_byte(byte));
+        let after = self.after.iter().take(MAX_WORD_CHARS).take_while(|byte| is_word_byte(byte));
+        self.splits_word() && before.count() + after.count() > MAX_WORD_CHARS
+    }
+
+    fn splits_number(&self) -> bool {
+        match (self.before, self.after) {
+            ([.., b'0'..=b'9'] | [.., b'0'..=b'9', b'.'], [b'0'..=b'9', ..])
+            | ([.., b'0'..=b'9'], [b'.', b'0'..=b'9', ..]) => true,
+            // After a word, as in `room-5`, this is a hyphen or a period.
+            ([rest @ .., b'-' | b'+' | b'.'], [b'0'..=b'9', ..]) => !rest.last().is_some_and(is_word_byte),
+            _ => false,
+        }
+    }
+}
+
+#[expect(clippy::trivially_copy_pass_by_ref, reason = "slices yield references")]
+fn is_word_byte(byte: &u8) -> bool {
+    byte.is_ascii_alphanumeric() || *byte == b'_'
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn match_respects_words_and_numbers() {
+        for (output, text, is_match) in [
+            ("acknowledged by 20 of 20 peers", "20 of 20 peer", true),
+            ("acknowledged by 20 of 20 peers", "0 of 20", false),
+            ("acknowledged by 20 of 20 peers", "by 2", false),
+            ("unreachable, then reachable", "reachable", true),
+            ("unreachable", "reachable", false),
+            ("10 0 0", "0 0", true),
+            ("-5", "5", false),
+            ("room-5", "5", true),
+            ("1.5", "1", false),
+            ("1.5", "5", false),
+            ("it is 1.", "1", true),
+            ("你好世界", "世界", true),
+            ("12D3KooWKSjQwXJfnhxsjEbKLmbnxnL6qPZzNezfncM9nMstmPS7", "stmPS7", true),
+            ("12D3KooWKSjQwXJfnhxsjEbKLmbnxnL6qPZzNezfncM9nMstmPS7", "1", true),
+        ] {
+            assert_eq!(has_match(output, text), is_match, "{text} in {output}");
         }
     }
 }

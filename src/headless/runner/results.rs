@@ -6,7 +6,7 @@ use crate::{
         details, mdns_warning,
         printer::{ResultFormat, Stream},
     },
-    script::expect::CheckedResult,
+    script::expect::{CheckedResult, chosen_value},
     stderr::print_message,
 };
 use kadscope_engine::{
@@ -74,9 +74,9 @@ impl Runner {
         // `expect` finds a demo node by its ID too.
         lines.push(outcome.headline.to_string());
         lines.extend(outcome.values.iter().map(|value| String::from_utf8_lossy(value).into_owned()));
-        self.run_state
-            .last_result
-            .on_result(outcome.command_id, CheckedResult { outcome: code, output: lines.join("\n") });
+        let result =
+            CheckedResult { outcome: code, output: lines.join("\n"), value: query.as_ref().and_then(chosen_value) };
+        self.run_state.last_result.on_result(outcome.command_id, result);
 
         match (command.prediction, query) {
             (Some(prediction), Some(query)) => self.reveal_prediction(&prediction, &query),
@@ -100,7 +100,7 @@ impl Runner {
         self.printer.failure(stream, &message);
         self.run_state
             .last_result
-            .on_result(command_id, CheckedResult { outcome: OutcomeCode::TimedOut, output: message });
+            .on_result(command_id, CheckedResult { outcome: OutcomeCode::TimedOut, output: message, value: None });
     }
 
     fn format_details(&self, outcome: &CommandOutcome, command: &PendingCommand, query: Option<&Query>) -> Vec<String> {

@@ -951,7 +951,7 @@ impl Script {
         let outcome = ended.outcome(state).filter(|outcome| outcome.code != OutcomeCode::Unseen);
         let is_unexpected = |outcome: CommandOutcome| {
             let text = outcome.headline.as_str();
-            expectations.iter().any(|expected| expect::check(expected, Some(outcome.code), text).is_err())
+            expectations.iter().any(|expected| expect::check(expected, Some(outcome.code), text, None).is_err())
         };
 
         // After a switch to another node, `state` lacks the outcome, so a command with expectations must be repeated.

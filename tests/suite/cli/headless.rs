@@ -548,6 +548,16 @@ fn expect_checks_texts_and_outcomes() {
 }
 
 #[test]
+fn expect_takes_neither_a_count_nor_a_part_for_the_value() {
+    let commands = ["put a 999", "get a", "expect 999", "expect 2", "expect 99", "expect 2 peers"];
+    let results = result_lines(&run_kadscope(&["--demo", "3"], &commands));
+    assert_eq!(results[2], "ok: expect: found 999");
+    assert_ends_with(&results[3], "After `get`, a number must be in the value");
+    assert_ends_with(&results[4], "It is only a part of a longer word or number there");
+    assert_eq!(results[5], "ok: expect: found 2 peers");
+}
+
+#[test]
 fn json_output_contains_outcome_codes() {
     let output = run_kadscope(&loopback_args(&["--ready", "0s", "--json"]), &["get a", "dial /ip4/127.0.0.1/tcp/1"]);
 
