@@ -44,7 +44,7 @@ use crate::{
 use kadscope_engine::{
     command::{ModeChoice, ScreenFormat},
     dht::Timestamp,
-    event::Warning,
+    event::{MdnsOffReason, Warning},
     format::{escape, format_exact_duration},
     recording::OpenError,
     remote::{AttachTarget, Forwarder, ScriptSession},
@@ -112,6 +112,7 @@ pub async fn run(mut config: Config) -> Result<ExitReason, Error> {
 
     if let session::Config::Node(node) = &mut config.session {
         script.check_addresses(node).await?;
+        node.needs_peer = !node.peers.is_empty() || node.mdns.off_reason() == Some(MdnsOffReason::SavedNetwork);
         // Peers would store values on a server that is about to exit, and take them for saved.
         if config.may_be_client && !is_lecture && script.is_brief() {
             node.mode = ModeChoice::Client;
@@ -189,7 +190,7 @@ pub async fn run(mut config: Config) -> Result<ExitReason, Error> {
     match (signal, output.failure()) {
         (Some(signal), _) => Ok(ExitReason::Signal(signal)),
         (None, Some(OutputFailure::Failed(reason))) => Err(Error::Stdout(reason)),
-        _ if !all_succeeded => Ok(ExitReason::CommandFailed),
+        _ if !all_succeeded || warnings.may_have_lost_put => Ok(ExitReason::CommandFailed),
         (None, None) if is_complete => Ok(ExitReason::Done),
         _ => Err(Error::OutputClosed),
     }
@@ -279,7 +280,9 @@ fn subscribe(hub: &Hub, output: &Output, json: bool) -> io::Result<(UnboundedRec
         // The output keeps its own errors, and lost events are reported at the end.
         hub.start_json_output(output.clone(), |_| ())?;
     }
-    Ok((hub.subscribe_progress(), WarningPrinter { warnings: hub.subscribe_warnings(), printed: HashSet::new() }))
+    let printer =
+        WarningPrinter { warnings: hub.subscribe_warnings(), printed: HashSet::new(), may_have_lost_put: false };
+    Ok((hub.subscribe_progress(), printer))
 }
 
 /// Waits until `close` has ended the recording and the JSON output. Returns whether the latter has all events.
@@ -312,6 +315,8 @@ async fn flush(
 struct WarningPrinter {
     warnings: UnboundedReceiver<Warning>,
     printed: HashSet<String>,
+    /// Whether a warning has said that a value which this node has put may be lost.
+    may_have_lost_put: bool,
 }
 
 impl WarningPrinter {
@@ -330,6 +335,7 @@ impl WarningPrinter {
     }
 
     fn print_once(&mut self, warning: &Warning) {
+        self.may_have_lost_put |= matches!(warning, Warning::NotHandedOver { is_saved: false, has_own: true, .. });
         let message = warning.to_string();
         if self.printed.insert(message.clone()) {
             stderr::print_message(&escape(&message));

@@ -45,7 +45,7 @@ const SAVE_TIMEOUT: Duration = Duration::from_secs(60);
 pub enum ExitReason {
     /// The work is complete, or the user quit.
     Done,
-    /// At least one command of a script failed.
+    /// At least one command of a script failed, or a value that it has put may be lost.
     CommandFailed,
     /// `kadscope check` finished with this outcome.
     Checked(Outcome),

@@ -137,7 +137,13 @@ pub enum Warning {
             "what no other node holds is lost. Use --data DIR to keep values across restarts"
         }
     )]
-    NotHandedOver { count: usize, is_saved: bool, has_peers: bool },
+    NotHandedOver {
+        count: usize,
+        is_saved: bool,
+        has_peers: bool,
+        /// Whether this node has put any of them.
+        has_own: bool,
+    },
     #[error(
         "{} that peers had acknowledged {} not checked again before the exit",
         pluralize(*.count, "value"),
@@ -429,7 +435,7 @@ impl Warning {
                 addresses: vec!["/ip4/5.6.7.8/tcp/4001".parse().expect("a multiaddr")],
                 should_be_client: true,
             },
-            Self::NotHandedOver { count: 7, is_saved: false, has_peers: true },
+            Self::NotHandedOver { count: 7, is_saved: false, has_peers: true, has_own: true },
             Self::PutOvertaken { key: Key::new("greeting") },
             Self::ClocksDiffer {
                 peer: crate::testing::peer(1),

@@ -64,6 +64,7 @@ pub struct DataOptions {
 
 /// The settings that a node is started with.
 #[derive(Clone, Debug)]
+#[expect(clippy::struct_excessive_bools, reason = "the settings are independent")]
 pub struct Config {
     pub identity: Keypair,
     /// The addresses to listen on: IP addresses, or a memory port in a demo network.
@@ -106,6 +107,8 @@ pub struct Config {
     pub is_reachable: bool,
     /// Whether the peers are strangers on the internet, who must not learn this machine's private addresses.
     pub is_public: bool,
+    /// Whether a `get` fails until any peer has responded, because this node's own value may be outdated.
+    pub needs_peer: bool,
     /// The records that other peers accept. This node refuses to publish any others.
     pub record_rules: RecordRules,
     /// The number of nodes in the demo network, or 0 if this is not a demo node.
@@ -160,6 +163,7 @@ impl Config {
             max_records: DEFAULT_MAX_RECORDS,
             is_reachable: true,
             is_public: false,
+            needs_peer: false,
             record_rules: RecordRules::Signed,
             demo_node_count: 0,
             seed: None,

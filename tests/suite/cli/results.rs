@@ -2,8 +2,10 @@
 
 use crate::common::{
     assertions::{assert_contains, assert_not_contains},
+    child::Process,
     lecture::Lecture,
-    process::{command_args, run_kadscope, stderr_text, stdout_text},
+    process::{command_args, kadscope_command, loopback_args, run_kadscope, stderr_text, stdout_text},
+    temp_dir,
 };
 
 const DEMO: [&str; 6] = ["--demo", "3", "--seed", "1", "--latency", "0"];
@@ -41,4 +43,42 @@ fn saved_screen_has_no_gaps_between_wide_characters() {
     let lecture = Lecture::new("");
     lecture.run_successfully(&[&["run"], &DEMO[..], &command_args(&["put 牛乳 x", "screen s.txt"])].concat());
     assert_contains(&lecture.read("s.txt"), "put 牛乳");
+}
+
+fn start_server() -> (Process, String) {
+    let server = Process::start(&mut kadscope_command(&loopback_args(&["--json", "-"]), &[]));
+    let address = server.read_listen_address();
+    (server, address)
+}
+
+#[test]
+fn own_value_is_no_success_if_no_peer_has_responded() {
+    let (server, address) = start_server();
+    let dir = temp_dir();
+    let data = ["--listen", "/ip4/127.0.0.1/tcp/0", "--data", &dir.path().to_string_lossy()];
+    assert!(run_kadscope(&[&data[..], &["--peer", &address]].concat(), &["put room 101", "get room"]).status.success());
+    drop(server);
+
+    for (options, status) in [(&["--peer", &address][..], 1), (&[], 1), (&["--no-mdns"], 0)] {
+        let output = run_kadscope(&[&data, options, &["--ready", "0"]].concat(), &["get room"]);
+        assert_contains(&stdout_text(&output), "ok: get room: 101 (found here");
+        assert_eq!(output.status.code(), Some(status), "{output:?}");
+    }
+}
+
+#[test]
+fn script_fails_if_its_value_may_be_lost_with_it() {
+    let dir = temp_dir();
+    let data = ["--data", &dir.path().to_string_lossy()];
+    for (options, line, status) in [(&[][..], "put mine 1", 1), (&data, "put mine 1", 0), (&[], "closest a", 0)] {
+        let (mut server, address) = start_server();
+        let args = [options, &["--ready", "2m", "--peer", &address, "-"]].concat();
+        let mut script = Process::start(&mut kadscope_command(&loopback_args(&args), &[]));
+        script.send_line(line);
+        assert!(script.wait_for("ok: ").starts_with("ok: "));
+        server.send_line("put theirs 2");
+        server.wait_for("command_finished");
+        drop(server);
+        assert_eq!(script.finish(), Some(status), "{line} with {options:?}");
+    }
 }

@@ -330,18 +330,16 @@ impl Queries {
     /// Warns about the values that [`Self::stop_upkeep`] has not handed over.
     pub(in crate::node) fn report_remaining_values(&mut self, ctx: &mut Context) {
         let Some(upkeep) = self.upkeep() else { return };
-        // If no peer is connected, those that acknowledged a value earlier may be gone, so the value counts as not
-        // handed over.
-        let is_connected = ctx.swarm.connected_peers().next().is_some();
-        let unchecked = if is_connected { upkeep.earlier_confirmed_count() } else { 0 };
-        if unchecked > 0 {
-            ctx.warn(Warning::NotCheckedAgain { count: unchecked });
+        let has_peers = ctx.swarm.connected_peers().next().is_some();
+        let remaining = upkeep.remaining_values(has_peers);
+        if remaining.acknowledged > 0 {
+            ctx.warn(Warning::NotCheckedAgain { count: remaining.acknowledged });
         }
-        let count = upkeep.unconfirmed_count() - unchecked;
         let is_saved = ctx.config.data.is_some();
         // The last node of a network loses nothing if it saves its values, so it needs no warning.
-        if count > 0 && (!is_saved || is_connected) {
-            ctx.warn(Warning::NotHandedOver { count, is_saved, has_peers: is_connected });
+        if remaining.at_risk > 0 && (!is_saved || has_peers) {
+            let has_own = remaining.is_own_at_risk;
+            ctx.warn(Warning::NotHandedOver { count: remaining.at_risk, is_saved, has_peers, has_own });
         }
     }
 

@@ -95,7 +95,15 @@ impl VersionChecks {
 impl Queries {
     /// Takes a query that kad has finished. [`Self::next_checked_query`] returns it when its result is known.
     pub(in crate::node) fn check_query(&mut self, ctx: &mut Context, finished: FinishedQuery) {
-        let check = self.version_checks.collecting.remove(&finished.end.id).map(|check| self.ask_holders(ctx, check));
+        let id = finished.end.id;
+        if ctx.config.needs_peer
+            && matches!(finished.end.result, Some(kad::QueryResult::GetRecord(_)))
+            && self.upkeep.as_ref().is_none_or(|runner| !runner.has_job(id))
+            && let Some(query) = self.ids.get(id)
+        {
+            ctx.emit(Event::NoPeerReached { query });
+        }
+        let check = self.version_checks.collecting.remove(&id).map(|check| self.ask_holders(ctx, check));
         self.version_checks.held.push((HeldResult::Query(Box::new(finished)), check));
     }
 

@@ -7,7 +7,7 @@ use std::{
 
 use super::{
     LocalNode, PeerKind, Upkeep, can_be_sent,
-    entry::{PeerTail, tail},
+    entry::{Entry, PeerTail, tail},
     peers::Neighborhood,
     queue::Detail,
     turns::Turns,
@@ -29,6 +29,15 @@ pub(super) struct Exit {
     /// The values that no peer is known to hold.
     unconfirmed: BTreeSet<Key>,
     has_started_lookups: bool,
+}
+
+/// The values that no peer has confirmed by the end of the handover.
+#[derive(Default)]
+pub(in crate::node) struct RemainingValues {
+    /// Those that a peer has acknowledged on an earlier connection, unless that peer is lost.
+    pub(in crate::node) acknowledged: usize,
+    pub(in crate::node) at_risk: usize,
+    pub(in crate::node) is_own_at_risk: bool,
 }
 
 impl Upkeep {
@@ -142,14 +151,20 @@ impl Upkeep {
         self.next_silent_peer().is_some() || (is_busy && self.unconfirmed_count() > 0)
     }
 
-    /// Counts the unconfirmed values that a peer has acknowledged on an earlier connection, unless that peer is lost.
-    pub(in crate::node) fn earlier_confirmed_count(&self) -> usize {
-        let Some(exit) = &self.exit else { return 0 };
-        let present: HashSet<PeerTail> = self.peers.not_lost().map(tail).collect();
-        let confirmed = self
-            .schedule
-            .select(|record, entry| exit.unconfirmed.contains(&record.key) && entry.has_witness_among(&present));
-        confirmed.len()
+    /// Sums up the unconfirmed values. If no peer is connected, those that acknowledged one earlier may be gone.
+    pub(in crate::node) fn remaining_values(&mut self, is_connected: bool) -> RemainingValues {
+        let present: HashSet<PeerTail> = self.peers.not_lost().filter(|_| is_connected).map(tail).collect();
+        let mut remaining = RemainingValues::default();
+        for key in self.exit.iter().flat_map(|exit| &exit.unconfirmed) {
+            let entry = self.schedule.get_mut(&RecordName::value(key.clone())).map(|entry| &*entry);
+            if entry.is_some_and(|entry| entry.has_witness_among(&present)) {
+                remaining.acknowledged += 1;
+            } else {
+                remaining.at_risk += 1;
+                remaining.is_own_at_risk |= entry.is_some_and(Entry::is_own);
+            }
+        }
+        remaining
     }
 
     pub(in crate::node) fn unconfirmed_count(&self) -> usize {

@@ -469,9 +469,9 @@ fn exit_starts_with_values_that_nobody_has_acknowledged() {
     let actions = node.upkeep.take_actions();
     assert!(matches!(&actions[0], Action::LookUp(job) if job.record.key == Key::new("key9")), "{actions:?}");
     assert_eq!(node.upkeep.unconfirmed_count(), 20);
-    assert_eq!(node.upkeep.earlier_confirmed_count(), 19);
+    assert_eq!(node.upkeep.remaining_values(true).acknowledged, 19);
     node.upkeep.on_unreachable(&peer);
-    assert_eq!(node.upkeep.earlier_confirmed_count(), 0);
+    assert_eq!(node.upkeep.remaining_values(true).acknowledged, 0);
 }
 
 #[test]

@@ -113,6 +113,8 @@ pub struct Query {
     pub store_checks: Option<HashMap<PeerId, StoreCheck>>,
     /// The holders that did not respond to a request about versions.
     pub unchecked: Vec<PeerId>,
+    /// Whether a `get` fails even if it finds a value here, because its script has reached no peer.
+    pub is_cut_off: bool,
     /// The distinct values found, each with its holders. A holder of `None` is the local store.
     pub values: Vec<FoundValue>,
     /// The publishers of the values, by holder. Demo nodes, other programs and old recordings do not report them.
@@ -188,6 +190,7 @@ impl Query {
             deferral: None,
             store_checks: None,
             unchecked: Vec::new(),
+            is_cut_off: false,
             values: Vec::new(),
             origins: HashMap::new(),
             chosen: None,

@@ -152,6 +152,7 @@ fn miscellaneous_events() -> Vec<Event> {
     }
     events.extend(lecture_captions().map(|caption| Event::Caption(caption.into())));
     events.push(Event::SignedValuesOnly);
+    events.push(Event::NoPeerReached { query: QUERY_ID });
     let other_protocol = Some("/chat/kad/1.0.0".to_owned());
     let ping = PingReport { role: Some(crate::dht::OtherRole::OtherDht), other_protocol, ..PingReport::default() };
     events.push(Event::Pinged(Box::new(ping)));

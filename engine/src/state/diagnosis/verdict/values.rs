@@ -45,6 +45,11 @@ pub(super) fn get_verdict(query: &Query, state: &State) -> Verdict {
     let sender = sender_suffix(query, state, holders);
     let mut text = opening(formatted_value) + format!(" ({empty_note}found ") + location + sender + ")";
 
+    if query.is_cut_off {
+        let explanation = explain_no_response(query, state);
+        text.push_str(", but it may be outdated, because no peer has responded since the start. ");
+        return Verdict::new(explanation.code, text + explanation.text);
+    }
     if !has_quorum {
         let cause = format!("the quorum requires {} matching values (got {holder_count})", query.quorum_size);
         text += Message::from(", but ") + Message::from(cause).into_cause();

@@ -243,7 +243,11 @@ fn script_prints_each_change_of_the_copies() {
     ask(&server, "remove color");
     wait_for_file_text(&server.folder, "errors", "copies color: held by none");
     script.send_line("expect held by 1 of");
-    assert_eq!(script.finish(), Some(0));
+    assert!(script.wait_for("expect").starts_with("ok: "));
+
+    // The server does not take back a value that it has removed, so the value ends with the script.
+    assert_eq!(script.finish(), Some(1));
+    wait_for_file_text(&server.folder, "errors", "what no other node holds is lost");
 }
 
 mod slow {
