@@ -36,7 +36,7 @@ use crate::{
     time_of_day,
 };
 use cache::{CacheFile, HeldRecord, SavedPeer, SavedTombstone};
-use disk::{AppendFile, Durability, display_path};
+use disk::{Durability, display_path};
 use journal::Journal;
 pub use layout::{Discovery, Network};
 use layout::{IDENTITY_FILE, JOURNAL_FILE, LOCK_FILE, Prefix};
@@ -100,6 +100,7 @@ impl DataDir {
 
         let journal = Journal::open(&dir, &network, !lock.is_exclusive, &mut warnings)?;
         let cache_hash = network.cache_hash(discovery);
+        membership::keep_discoveries(&dir, &network);
         network.adopt_caches(&dir, &cache_hash).map_err(|source| Error::Io { path: dir.clone(), source })?;
 
         warnings.extend(membership::find_unused_values(&dir, &network, discovery).map(Warning::Data));
@@ -108,7 +109,7 @@ impl DataDir {
             warnings.extend(membership::find_other_network(&dir, &network, &cache_hash).map(Warning::Data));
         }
         Ok(Self {
-            named_peers: CacheFile::new(Prefix::Used.path(&dir, &cache_hash)).readable_entries(),
+            named_peers: membership::read_named_peers(&dir, &cache_hash),
             dir,
             cache_hash,
             journal,
@@ -178,16 +179,11 @@ impl DataDir {
         if self.named_peers.iter().any(|named| named.addresses.first() == Some(address)) {
             return;
         }
-        let named = SavedPeer { peer, addresses: [address].into_iter().chain(resolved).cloned().collect() };
-        let path = self.cache_path(Prefix::Used);
-        let result = self.mark_as_used().and_then(|()| {
-            let line = serde_json::to_string(&named)? + "\n";
-            AppendFile::open(&path)?.append(line.as_bytes(), Durability::Buffered)
-        });
-        if let Err(error) = result {
-            self.warnings.push(Warning::Data(cache::not_written(&path, &error)));
+        self.named_peers.push(SavedPeer { peer, addresses: [address].into_iter().chain(resolved).cloned().collect() });
+        self.is_marked_as_used = false;
+        if let Err(error) = self.mark_as_used() {
+            self.warnings.push(Warning::Data(cache::not_written(&self.cache_path(Prefix::Used), &error)));
         }
-        self.named_peers.push(named);
     }
 
     /// Runs with and without mDNS share the journal, so another file must show which of them it belongs to.

@@ -145,9 +145,9 @@ impl<T: Serialize + DeserializeOwned> CacheFile<T> {
         entries
     }
 
-    /// Like [`Self::read`], but without reporting damage or changing any file.
-    pub(super) fn peek(&self, visit: impl FnMut(T, Duration)) {
-        let _ = self.read_entries(visit);
+    /// Like [`Self::read`], but without changing any file. Returns `false` if the file is damaged.
+    pub(super) fn peek(&self, visit: impl FnMut(T, Duration)) -> bool {
+        self.read_entries(visit).is_ok() || !self.exists()
     }
 
     fn read_entries(&self, mut visit: impl FnMut(T, Duration)) -> Result<(), ReadError> {

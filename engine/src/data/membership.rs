@@ -80,15 +80,14 @@ impl LockedDir {
     pub fn admit(&self, discovery: Discovery, peers: &[Multiaddr], may_move: bool) -> Result<(), Error> {
         let [joined] = self.saved_discoveries()[..] else { return Ok(()) };
         let hash = self.network.cache_hash(joined);
-        let read_peers = |prefix: Prefix| CacheFile::new(prefix.path(&self.dir, &hash)).readable_entries();
-        let named_peers: Vec<SavedPeer> = read_peers(Prefix::Used);
+        let saved_peers = CacheFile::new(Prefix::Peers.path(&self.dir, &hash)).readable_entries();
+        let named_peers = read_named_peers(&self.dir, &hash);
 
         let conflict = match (joined, discovery, named_peers.last().and_then(|named| named.addresses.first())) {
             (Discovery::Mdns, Discovery::Named, _) => Conflict::LeavesLan,
             (Discovery::Named, Discovery::Mdns, _) => Conflict::EntersLan,
             (Discovery::Named, Discovery::Named, Some(address))
-                if !peers.is_empty()
-                    && !is_any_known(peers, &[read_peers(Prefix::Peers), named_peers.clone()].concat()) =>
+                if !peers.is_empty() && !is_any_known(peers, &[saved_peers, named_peers.clone()].concat()) =>
             {
                 Conflict::UnknownPeers { known: address.clone() }
             }
@@ -101,6 +100,7 @@ impl LockedDir {
             return result.map_err(|source| Error::Io { path: self.dir.clone(), source });
         }
         let mut keys = Log::new(&self.dir, &hash).read_value_keys();
+        keys.extend(Log::new(&self.dir, &self.network.moving_hash()).read_value_keys());
         keys.extend(own_keys);
         Err(Refusal { dir: self.dir.clone(), value_count: keys.len(), conflict }.into())
     }
@@ -126,6 +126,30 @@ impl LockedDir {
 
 pub(super) fn write_used_file(path: &Path, named_peers: &[SavedPeer]) -> io::Result<()> {
     disk::replace(path, |file| cache::write_entries(file, time_of_day::now(), named_peers.iter().map(Ok)))
+}
+
+/// Returns each `--peer` that has responded. If that list is damaged, the saved peers stand in for its lost entries.
+pub(super) fn read_named_peers(dir: &Path, hash: &str) -> Vec<SavedPeer> {
+    let mut peers = Vec::new();
+    if !CacheFile::new(Prefix::Used.path(dir, hash)).peek(|peer, _| peers.push(peer)) {
+        peers.extend(CacheFile::new(Prefix::Peers.path(dir, hash)).readable_entries());
+    }
+    peers
+}
+
+/// Gives each kind of run that has saved a peer or value its `used-*` file, because peers leave and values expire.
+pub(super) fn keep_discoveries(dir: &Path, network: &Network) {
+    for (prefix, hash) in layout::caches_newest_first(dir) {
+        let used_path = Prefix::Used.path(dir, &hash);
+        if prefix != Prefix::Dropped
+            && network.discovery_of(&hash).is_some()
+            && !used_path.exists()
+            && let Some(saved_at) = cache::saved_at(&prefix.path(dir, &hash))
+        {
+            // On a full disk, the next start tries again.
+            let _ = disk::replace(&used_path, |file| file.write_all(cache::header_line(saved_at)?.as_bytes()));
+        }
+    }
 }
 
 /// Returns whether one of `addresses` has the ID of a known peer, or its host and port.
@@ -181,7 +205,7 @@ impl fmt::Display for Refusal {
         write!(f, "the data directory {} holds {}, and ", self.dir.display(), pluralize(self.value_count, "value"))?;
         match &self.conflict {
             Conflict::LeavesLan => {
-                writeln!(f, "has joined the local network with mDNS. This start names other peers. You can:")?;
+                writeln!(f, "has joined the local network with mDNS. This start would turn mDNS off. You can:")?;
                 writeln!(f, "  - omit --peer and any bootstrap peers, to stay in the local network")?;
                 writeln!(f, "  - add --mdns, so that the local network and those peers share all values")?;
             }
@@ -191,7 +215,7 @@ impl fmt::Display for Refusal {
             }
             Conflict::UnknownPeers { known } => {
                 let known = format_short_address(known);
-                writeln!(f, "has joined its network through {known}. It knows no --peer of this start. You can:")?;
+                writeln!(f, "has joined its network through {known}. This start names only other peers. You can:")?;
                 writeln!(f, "  - pass --peer {known} instead, or as well if the new peers are in the same network")?;
             }
         }

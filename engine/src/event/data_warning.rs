@@ -89,7 +89,7 @@ pub enum DataWarning {
     /// The directory has no records for this network, but has some for another.
     #[error(
         "{dir} has records only for another network, so check --network, --protocol and --swarm-key. \
-         To move them to this network, stop the node and rename {}",
+         To use them here in place of whatever this node saves now, stop it and rename {}",
         .renames.iter().map(|(old, new)| format!("{old} to {new}")).collect::<Vec<_>>().join(", ")
     )]
     #[strum(serialize = "data_other_network")]

@@ -110,6 +110,11 @@ fn directory_refuses_a_peer_of_another_network() {
 
     directory
         .assert_refuses("--peer 10.99.0.3:4002", "holds 1 value, and has joined its network through 10.99.0.3:4001");
+    let used = directory.dir.path().join(format!("used-{NAMED_HASH}.jsonl"));
+    let contents = fs::read(&used).expect("the file is readable");
+    fs::write(&used, [&contents[..contents.len() / 2], &[0; 100]].concat()).expect("the file is writable");
+    directory.assert_refuses("--peer 10.99.0.3:4002", "through 10.99.0.3:4001");
+
     for _ in 0..2 {
         assert_contains(&directory.run("--peer 10.99.0.3:4002 --move-data", &["put price 7"]), "1 of 1 peer");
     }
@@ -162,4 +167,9 @@ fn values_that_an_earlier_release_has_left_aside_are_counted() {
         assert_contains(&output, &format!("move the files *-{OLD_HASH}.jsonl"));
     }
     assert_not_contains(&directory.run("--network ipfs --bootstrap 10.99.0.1:9 --ready 0", &["id"]), "rename");
+
+    // Neither kind is refused once the values of the other have expired.
+    fs::remove_file(held(NAMED_HASH)).expect("the directory is writable");
+    let _ = fs::remove_file(directory.dir.path().join(format!("peers-{NAMED_HASH}.jsonl")));
+    assert_contains(&directory.run("--peer 10.99.0.1:9 --ready 0", &["id"]), "ok: ");
 }
