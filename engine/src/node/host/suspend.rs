@@ -7,7 +7,7 @@ use std::{
     time::{Duration, Instant, SystemTime},
 };
 
-use crate::time_of_day;
+use crate::{dht::RECORD_TTL, time_of_day};
 
 /// Smaller differences between the two clocks are drift.
 const MIN_STEP: Duration = Duration::from_secs(2);
@@ -28,11 +28,17 @@ pub(in crate::node) struct SuspendDetector {
     wall_clock: SystemTime,
     /// The sum of the wall clock's steps back that no step forward has undone.
     setback: Duration,
+    set_back_at: Instant,
 }
 
 impl SuspendDetector {
     pub(in crate::node) fn new() -> Self {
-        Self { instant: Instant::now(), wall_clock: time_of_day::now(), setback: Duration::ZERO }
+        Self {
+            instant: Instant::now(),
+            wall_clock: time_of_day::now(),
+            setback: Duration::ZERO,
+            set_back_at: Instant::now(),
+        }
     }
 
     /// Takes it for a step back if the wall clock is behind a time that an earlier run has saved.
@@ -51,6 +57,10 @@ impl SuspendDetector {
         let earlier_wall_clock = mem::replace(&mut self.wall_clock, time_of_day::now());
         // Reading the monotonic clock again keeps a stall between the two readings from counting as a suspend.
         let expected = earlier_wall_clock + earlier_instant.elapsed();
+        // A clock that stays back for this long was fast before. Later steps forward are real, and must count again.
+        if self.instant.duration_since(self.set_back_at) > RECORD_TTL {
+            self.setback = Duration::ZERO;
+        }
 
         match self.wall_clock.duration_since(expected) {
             Ok(missed) if missed >= MIN_STEP => {
@@ -60,6 +70,7 @@ impl SuspendDetector {
             }
             Err(step_back) if step_back.duration() >= MIN_STEP => {
                 self.setback += step_back.duration();
+                self.set_back_at = self.instant;
                 None
             }
             _ => None,
