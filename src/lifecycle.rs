@@ -192,12 +192,10 @@ pub(crate) async fn join_node(task: JoinHandle<Result<(), session::Error>>, hub:
     };
     match result {
         Ok(joined) => flatten_task_result(joined),
-        Err(_elapsed) => {
-            if hub.stop_work() == StopWork::Save {
-                print_message("timed out writing to the data directory; the latest records of other peers are lost");
-            }
-            Ok(())
+        Err(_elapsed) if hub.stop_work() == StopWork::Save => {
+            Err(Error::Session(session::Error::Network(node::Error::Unsaved)))
         }
+        Err(_elapsed) => Ok(()),
     }
 }
 

@@ -43,7 +43,7 @@ use crate::{
 const SYNC_DELAY: Duration = Duration::from_millis(500);
 /// By how much the log may exceed the snapshot before a new one is due.
 const SLACK_BYTES: u64 = 4 * 1024 * 1024;
-/// The log takes no line while the disk has less room than this, which is left to the node's own records.
+/// The log takes no value while the disk has less room than this, which is left to the node's own records.
 const RESERVED_BYTES: u64 = 256 * 1024;
 
 #[derive(Serialize, Deserialize)]
@@ -171,7 +171,9 @@ impl Log {
 
     /// Writes a change, and returns whether that has worked. A failure is left for [`Self::take_failure`].
     pub(crate) fn append(&mut self, change: Change, at: SystemTime) -> bool {
-        if !self.has_room() {
+        // A removal is short, and without its line, the value would return after a crash.
+        let is_removal = matches!(&change, Change::Dropped(tombstone) if tombstone.was_removed);
+        if !is_removal && !self.has_room() {
             return false;
         }
         let Err(error) = self.try_append(change, at) else { return true };
@@ -294,7 +296,8 @@ async fn keep_synced(file: Arc<File>, path: PathBuf, mut requests: mpsc::Receive
 fn free_bytes(path: &Path) -> Option<u64> {
     // Some file systems report no size at all.
     let stats = rustix::fs::statvfs(path.with_file_name(".")).ok().filter(|stats| stats.f_blocks > 0)?;
-    Some(stats.f_bavail.saturating_mul(stats.f_frsize))
+    let blocks = if rustix::process::geteuid().is_root() { stats.f_bfree } else { stats.f_bavail };
+    Some(blocks.saturating_mul(stats.f_frsize))
 }
 
 #[cfg(not(unix))]
