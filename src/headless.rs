@@ -44,7 +44,7 @@ use crate::{
 use kadscope_engine::{
     command::{ModeChoice, ScreenFormat},
     dht::Timestamp,
-    event::{MdnsOffReason, Warning},
+    event::Warning,
     format::{escape, format_exact_duration},
     recording::OpenError,
     remote::{AttachTarget, Forwarder, ScriptSession},
@@ -112,7 +112,7 @@ pub async fn run(mut config: Config) -> Result<ExitReason, Error> {
 
     if let session::Config::Node(node) = &mut config.session {
         script.check_addresses(node).await?;
-        node.needs_peer = !node.peers.is_empty() || node.mdns.off_reason() == Some(MdnsOffReason::SavedNetwork);
+        node.needs_peer = node.expects_peers();
         // Peers would store values on a server that is about to exit, and take them for saved.
         if config.may_be_client && !is_lecture && script.is_brief() {
             node.mode = ModeChoice::Client;

@@ -258,6 +258,13 @@ impl Config {
         self.data.as_ref().is_some_and(|data| data.lock().peers_file().exists())
     }
 
+    /// Returns whether the node names peers, or continues in a network without mDNS. One that listens only on loopback
+    /// and has never had a peer is in no network.
+    pub fn expects_peers(&self) -> bool {
+        let is_in_network = self.has_saved_peers() || !self.discovery_settings(None).is_loopback_only;
+        !self.peers.is_empty() || (self.mdns.off_reason() == Some(MdnsOffReason::SavedNetwork) && is_in_network)
+    }
+
     /// Returns how often records held for other peers are replicated.
     pub(super) fn replication_interval(&self) -> Duration {
         self.republish_interval.min(REPLICATION_INTERVAL)

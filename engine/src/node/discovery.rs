@@ -69,7 +69,7 @@ pub fn choose_discovery(settings: DiscoverySettings, saved: &[Discovery]) -> (Md
         _ if settings.is_loopback_only => MdnsChoice::OffByDefault(MdnsOffReason::Loopback),
         _ => MdnsChoice::OnByDefault,
     };
-    // Without named peers, a node cannot take the values of the local network anywhere else.
+    // Without named peers, a node dials only the peers that it has saved.
     let stays_local = !settings.has_named_peers && saved == [Discovery::Mdns];
     (mdns, if mdns.is_on() || stays_local { Discovery::Mdns } else { Discovery::Named })
 }

@@ -7,7 +7,7 @@ use crate::{
         AddressScope, ChangeCause, Failure, LAN_PROTOCOL, Multiaddr, PHASE_TIMEOUT, PROTOCOL, TOTAL_TIMEOUT, Timestamp,
         sanitize_message,
     },
-    event::{CLOSED_HANDSHAKE_HINT, Warning},
+    event::{CLOSED_HANDSHAKE_HINT, MdnsOffReason, Warning},
     format::{format_peer_count, inflect, lowercase_first},
     state::{Peer, PeerStatus, Query, State, notices::NoticeKind},
 };
@@ -35,7 +35,8 @@ pub(super) fn explain_no_requests(query: &Query, state: &State) -> String {
 /// Explains why the routing table is empty.
 pub(super) fn explain_empty_table(state: &State) -> String {
     let cause = find_cause_of_empty_table(state);
-    match state.mdns_off_reason {
+    // If the data directory has turned mDNS off, a warning has said so.
+    match state.mdns_off_reason.filter(|reason| *reason != MdnsOffReason::SavedNetwork) {
         Some(reason) if state.peers.connected_count() == 0 => format!("{cause}. {reason}"),
         _ => cause,
     }
