@@ -8,6 +8,7 @@ pub mod lecture;
 mod review;
 mod source;
 mod transfers;
+mod watch_requests;
 
 use std::{
     future::Future,

@@ -120,6 +120,8 @@ pub async fn run(config: Config) -> Result<Signal, Error> {
             Some(event) = viewer_events.recv() => match event {
                 ViewerEvent::Connected(viewer) => controller.pause_owner.on_connected(&viewer),
                 ViewerEvent::Disconnected(viewer) => controller.pause_owner.on_disconnected(&viewer),
+                ViewerEvent::Watch(_) if read_only => {}
+                ViewerEvent::Watch(key) => controller.commands.watch_key(key),
                 ViewerEvent::Unreadable { reason, connection } => {
                     controller.commands.acknowledge_next(connection);
                     controller.reject("…".to_owned(), format!("ignoring invalid input from a viewer: {reason}"));

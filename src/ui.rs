@@ -15,6 +15,7 @@ mod player;
 pub mod prompt;
 pub mod review;
 mod scroll;
+mod shown_record;
 mod source;
 mod spotlight;
 mod status;
@@ -33,6 +34,7 @@ pub use panes::{LookupView, Pane, View};
 pub use player::script::{CaptionParts, Progress, Script};
 pub use prompt::Prompt;
 pub use scroll::{ScrollArea, ScrollOffsets};
+pub use shown_record::ShownRecord;
 pub use source::Source;
 
 use std::{mem, ops::ControlFlow};

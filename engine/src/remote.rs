@@ -17,7 +17,7 @@ use std::{
     io::{self, Write},
     path::{Path, PathBuf},
     sync::{
-        Arc,
+        Arc, LazyLock,
         atomic::{
             AtomicBool,
             Ordering::{Acquire, Relaxed, Release},
@@ -28,10 +28,12 @@ use std::{
     time::Duration,
 };
 
+use data_encoding::{Encoding, Specification};
 use parking_lot::Mutex;
 
 use crate::{
     command::{Command, Context, parse, typed_key},
+    dht::Key,
     event::Event,
     recording::{
         OpenError,
@@ -52,6 +54,11 @@ pub use script_session::ScriptSession;
 /// Without acknowledgments, nothing would say which result belongs to a command.
 pub const NO_ACKS_MESSAGE: &str = "not sent: the node does not acknowledge commands. If it is a kadscope, upgrade it";
 
+/// A viewer asks its node to watch a key with a line of the key's bits. Like its token, that is blank, and so no command.
+static BLANK_BITS: LazyLock<Encoding> = LazyLock::new(|| {
+    let specification = Specification { symbols: " \t".to_owned(), ..Specification::new() };
+    specification.encoding().expect("two symbols are an encoding")
+});
 /// The time between two attempts to connect, or to create a spool file.
 const RETRY_INTERVAL: Duration = Duration::from_secs(1);
 /// Tells the user how to restart a child process that has exited.
@@ -109,7 +116,8 @@ struct Shared {
     /// Whether a child process that has exited should be started again.
     restart_requested: AtomicBool,
     is_closed: AtomicBool,
-    commands_tx: Sender<(String, IdSender)>,
+    /// The lines to send. Those that are commands have a sender for their ID.
+    commands_tx: Sender<(String, Option<IdSender>)>,
     has_acks: AtomicBool,
     /// The commands that the node has yet to acknowledge, oldest first.
     sent: Mutex<VecDeque<IdSender>>,
@@ -199,8 +207,15 @@ impl RemoteNode {
         let is_self_contained = parse(&line, Context::syntax_only()).is_ok_and(|parsed| parsed == *command);
         let line = if is_self_contained && typed_key(&line).is_some() { line } else { command.to_string() };
         let (id_tx, ticket) = CommandTicket::awaited();
-        self.0.commands_tx.send((line, id_tx)).map_err(|_| not_connected())?;
+        self.0.commands_tx.send((line, Some(id_tx))).map_err(|_| not_connected())?;
         Ok(ticket)
+    }
+
+    /// Asks the node to watch a key, if it can.
+    pub fn watch_key(&self, key: &Key) {
+        if self.is_connected() && self.0.host_program.is_none() {
+            let _ = self.0.commands_tx.send((BLANK_BITS.encode(key.bytes()), None));
+        }
     }
 
     /// Starts to save all past and future events to a file, and returns the result of the `record` command.
@@ -320,10 +335,10 @@ impl Shared {
         None
     }
 
-    fn send_commands(&self, commands: &Receiver<(String, IdSender)>) {
+    fn send_commands(&self, commands: &Receiver<(String, Option<IdSender>)>) {
         for (line, id_tx) in commands {
             if let Some(writer) = self.writer.lock().as_mut() {
-                self.sent.lock().push_back(id_tx);
+                self.sent.lock().extend(id_tx);
                 // If the write fails, the event stream ends too, and the receiving thread reports that.
                 let _ = write_line(writer, &line);
             }
@@ -340,6 +355,11 @@ impl Shared {
             id_tx.send_replace(Some(command_id));
         }
     }
+}
+
+/// Returns the key that a viewer's blank line asks the node to watch.
+pub fn parse_watch_request(line: &str) -> Option<Key> {
+    BLANK_BITS.decode(line.as_bytes()).ok().filter(|key| !key.is_empty()).map(Key::new)
 }
 
 /// Writes a line and flushes it.

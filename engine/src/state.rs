@@ -50,7 +50,7 @@ use peers::{
     addresses::AddressLog, changes::RoutingChangeLog, reports::PeerReports, tables::RemoteTables, turnover::TurnoverLog,
 };
 use queries::{lookup::RuleSet, typed_keys::TypedKeys};
-use records::{copies::CopyHistory, holders::Sightings};
+use records::{copies::CopyHistory, holders::Sightings, key_watch::KeyWatch, previews::Previews};
 
 /// A hash map with a fast hasher, for maps that are accessed on every event.
 type HashMap<K, V> = std::collections::HashMap<K, V, foldhash::fast::RandomState>;
@@ -141,6 +141,8 @@ pub struct State {
     /// The peers that held each key, in each round of `copies`.
     pub copy_history: CopyHistory,
     pub sightings: Sightings,
+    pub key_watch: KeyWatch,
+    pub previews: Previews,
     pub crawls: CrawlHistory,
     /// What an external program has reported about its node, such as its external addresses.
     pub program: ProgramReport,
@@ -190,6 +192,8 @@ impl State {
             peer_reports: PeerReports::default(),
             copy_history: CopyHistory::default(),
             sightings: Sightings::default(),
+            key_watch: KeyWatch::default(),
+            previews: Previews::default(),
             crawls: CrawlHistory::default(),
             program: ProgramReport::default(),
             session,

@@ -2,6 +2,7 @@
 
 use kadscope_engine::{
     command::{Command, SessionCommand},
+    dht::Key,
     event::CommandReply,
     export::Renderers,
     remote::RemoteNode,
@@ -60,6 +61,13 @@ impl Backend {
         match self {
             Self::Live(commands) => Ok(CommandTicket::Assigned(commands.submit_in_key_order(line, command)?)),
             Self::Replay(controls) => controls.submit(line, &command),
+        }
+    }
+
+    pub(super) fn watch_key(&self, key: Key) {
+        match self {
+            Self::Live(commands) => commands.watch_key(key),
+            Self::Replay(controls) => controls.remote().into_iter().for_each(|remote| remote.watch_key(&key)),
         }
     }
 

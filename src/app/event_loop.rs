@@ -13,7 +13,7 @@ use tokio::{
     time::{Instant, sleep_until},
 };
 
-use super::{Backend, Settings, display::DisplayState, exit::OpenCommands, transfers};
+use super::{Backend, Settings, display::DisplayState, exit::OpenCommands, transfers, watch_requests::WatchRequests};
 use crate::{
     history::History,
     keymap,
@@ -89,6 +89,7 @@ pub async fn run(
         settings,
         open,
         recorded_caption: Caption::default(),
+        watch_requests: WatchRequests::default(),
         desktop_copy: None,
         needs_redraw: true,
         was_resized: false,
@@ -153,6 +154,7 @@ struct App<'a, S> {
     open: &'a mut OpenCommands,
     /// The last caption that was emitted as an event.
     recorded_caption: Caption,
+    watch_requests: WatchRequests,
     /// The task that passes the text that was copied last to a clipboard program.
     desktop_copy: Option<JoinHandle<bool>>,
     needs_redraw: bool,
@@ -192,8 +194,18 @@ impl<S: Screen> App<'_, S> {
             commands.hub.check_wall_clock();
             self.record_caption();
         }
+        self.watch_shown_value();
         self.needs_redraw = false;
         Ok(())
+    }
+
+    fn watch_shown_value(&mut self) {
+        if self.ui.playback().is_none_or(|playback| playback.is_live)
+            && let Some(shown) = self.display.with_scene(self.ui, |scene| scene.ui.shown_record(scene.state))
+            && let Some(key) = self.watch_requests.next(shown, Instant::now())
+        {
+            self.backend.watch_key(key);
+        }
     }
 
     /// Tells the UI the IDs of commands as soon as they are known.

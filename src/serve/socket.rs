@@ -13,7 +13,9 @@ use tokio::sync::mpsc;
 
 use crate::stderr;
 use kadscope_engine::{
+    dht::Key,
     encoding::{LineError, Lines},
+    remote::parse_watch_request,
     session::{Hub, ViewerHandle},
 };
 
@@ -30,6 +32,8 @@ pub(super) enum ViewerEvent {
         viewer: Option<ViewerId>,
         connection: ViewerHandle,
     },
+    /// A viewer shows the value of this key.
+    Watch(Key),
     /// A line has arrived that is not text, or is too long.
     Unreadable {
         reason: String,
@@ -122,7 +126,10 @@ fn read_commands(connection: &ViewerStream, handle: ViewerHandle, events: &mpsc:
                     viewer = Some(id.clone());
                     ViewerEvent::Connected(id)
                 }
-                "" => continue,
+                "" => match parse_watch_request(line.trim_end_matches(['\r', '\n'])).filter(|_| viewer.is_some()) {
+                    Some(key) => ViewerEvent::Watch(key),
+                    None => continue,
+                },
                 line => ViewerEvent::Command { line: line.to_owned(), viewer: viewer.clone(), connection: handle },
             },
             Err(LineError::Io(_)) => break,

@@ -3,10 +3,11 @@
 use std::num::NonZeroUsize;
 
 use libp2p::{Swarm, kad};
+use tracing::debug;
 
 use super::{
-    CommandSignal, Config, Error, Observer, behaviour::Behaviour, host::interfaces, kademlia::Kademlia,
-    statistics::Statistic, store::Store, transport,
+    CommandSignal, Config, Error, Observer, behaviour::Behaviour, exchanges::ExchangeId, host::interfaces,
+    kademlia::Kademlia, log_target, statistics::Statistic, store::Store, transport, version_protocol,
 };
 use crate::{
     dht::{Failure, Mode, NodeEvent, PeerId, Way},
@@ -58,6 +59,16 @@ impl Context {
 
     pub(super) fn kademlia_mut(&mut self) -> &mut Kademlia {
         &mut self.swarm.behaviour_mut().kad
+    }
+
+    pub(super) fn versions(&mut self) -> &mut version_protocol::Behaviour {
+        &mut self.swarm.behaviour_mut().versions.as_mut().expect("a node with upkeep has versions").0
+    }
+
+    pub(super) fn send_version_request(&mut self, peer: PeerId, request: version_protocol::Request) -> ExchangeId {
+        let keys = request.items.len();
+        debug!(target: log_target::REPUBLISH, node = %self.local_peer_id, %peer, keys, "comparing versions");
+        self.versions().send_request(peer, request)
     }
 
     /// Starts a query that does not belong to a command. `start` may return `None` to start nothing.

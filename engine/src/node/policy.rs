@@ -47,8 +47,8 @@ pub struct Policy {
     pub max_kept_peers: usize,
     /// Whether the `upkeep` module keeps records current, instead of kad's periodic jobs.
     pub runs_upkeep: bool,
-    /// Whether values are handed over when a server joins, and when this node exits. On a public network, servers come
-    /// and go all the time.
+    /// Whether values are handed over when a server joins and when this node exits, and whether a key can be watched.
+    /// On a public network, servers come and go all the time.
     pub hands_over: bool,
 }
 

@@ -3,6 +3,7 @@
 mod commands;
 mod copies;
 mod ipns;
+mod key_watch;
 mod network_size;
 mod peer_lookups;
 mod provider_checks;
@@ -444,6 +445,9 @@ impl Queries {
             routing.report(ctx);
         } else if self.commands.is_waiting_for(query) {
             routing.flush(ctx);
+        }
+        if let Some(runner) = self.upkeep.as_mut().filter(|_| self.commands.is_waiting_for(query)) {
+            runner.key_watch.start_round_now();
         }
         if ctx.is_observed() {
             self.commands.emit_result(ctx, query, NodeEvent::QueryFinished { query, asked, answered, failed, outcome });

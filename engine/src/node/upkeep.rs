@@ -237,6 +237,10 @@ impl Upkeep {
         matches!(self.peers.kind(peer), PeerKind::Versioned | PeerKind::Unknown)
     }
 
+    pub(super) fn servers_with_versions(&self) -> impl Iterator<Item = &PeerId> {
+        self.peers.serving().filter(|peer| self.peers.kind(peer) == PeerKind::Versioned)
+    }
+
     /// Handles a connected peer that has turned out to be a server.
     pub(super) fn on_server(&mut self, peer: PeerId, now: Instant) {
         if !self.peers.is_serving(&peer) {

@@ -39,6 +39,13 @@ pub(super) struct Message<T> {
 pub(super) type Request = Message<Item>;
 pub(super) type Response = Message<Reply>;
 
+impl Request {
+    /// Returns a request that only asks what the peer holds.
+    pub(super) fn for_stamp_of(key: &Key) -> Self {
+        Self { clock: Version::from_time(time_of_day::now()), items: vec![Item { key: key.clone(), offer: None }] }
+    }
+}
+
 #[derive(Clone, PartialEq, Debug)]
 pub(super) struct Item {
     pub(super) key: Key,

@@ -9,7 +9,7 @@ use super::{
 use crate::{
     command::{Command, NEEDS_DEMO_MESSAGE, SessionCommand},
     demo,
-    dht::PeerId,
+    dht::{Key, PeerId},
     event::{CommandId, CommandReply, Event},
     node::{self, SubmittedCommand},
 };
@@ -76,6 +76,13 @@ impl CommandSender {
         // If the inbox is full, the call for the next frame tries again.
         if inbox.try_send(demo::DemoOrder::Inspect(peer)).is_ok() {
             self.inspected = peer;
+        }
+    }
+
+    /// Asks a regular node to watch a key. If its inbox is full, the screen stays with what queries have seen.
+    pub fn watch_key(&self, key: Key) {
+        if let CommandTarget::Node(inbox) = &self.inbox {
+            let _ = inbox.try_send(node::NodeMessage::Watch(key));
         }
     }
 

@@ -59,6 +59,7 @@ fn lasting_events(state: &State, now: Timestamp) -> Vec<Event> {
     for record in state.unsent_records.iter() {
         events.push(Event::RecordUnsent { key: record.key.clone(), kind: record.kind, query: None });
     }
+    events.extend(state.key_watch.to_events());
     events
 }
 

@@ -12,7 +12,7 @@ use libp2p::{
 use tokio::time::Interval;
 use tracing::{debug, info};
 
-use super::{FollowUp, Queries, StoredValue, ipns};
+use super::{FollowUp, Queries, StoredValue, ipns, key_watch::KeyWatch};
 use crate::{
     dht::{Failure, Key, Kind, Mode, PeerId, Phase, Position, QueryId, Rpc, RpcKind, Version, name::display_key},
     event::{Event, RecordKind, RecordName, Warning},
@@ -25,7 +25,7 @@ use crate::{
         store::{HeldValue, Tombstone, record_key, to_key},
         timing::{delaying_interval, sleep_until_some},
         upkeep::{Action, Doubt, EarlierPublication, FoundCopy, Job, JobResult, LocalNode, PeerKind, Report, Upkeep},
-        version_protocol::{self, Request},
+        version_protocol,
     },
     time_of_day,
 };
@@ -35,6 +35,7 @@ const CHECK_INTERVAL: Duration = Duration::from_secs(1);
 
 pub(super) struct UpkeepRunner {
     pub(super) upkeep: Upkeep,
+    pub(super) key_watch: KeyWatch,
     /// The requests that carry offers, as opposed to questions.
     offers: HashSet<ExchangeId>,
     running: HashMap<kad::QueryId, RunningJob>,
@@ -55,6 +56,7 @@ impl UpkeepRunner {
     pub(super) fn new(config: &Config) -> Self {
         Self {
             upkeep: Upkeep::new(config.into()),
+            key_watch: KeyWatch::default(),
             offers: HashSet::new(),
             running: HashMap::new(),
             check_timer: delaying_interval(CHECK_INTERVAL),
@@ -62,11 +64,12 @@ impl UpkeepRunner {
         }
     }
 
-    /// Waits until a job or a check of the store is due. This method is cancel safe.
+    /// Waits until a job, a check of the store or the watch is due. This method is cancel safe.
     pub(super) async fn wait_until_due(&mut self) {
         tokio::select! {
             _ = self.check_timer.tick() => {}
             () = sleep_until_some(self.wake_at.map(Into::into)) => {}
+            () = sleep_until_some(self.key_watch.next_due().map(Into::into)) => {}
         }
     }
 
@@ -270,6 +273,18 @@ impl Queries {
         self.take_upkeep_actions(ctx, None);
     }
 
+    pub(in crate::node) fn watch_key(&mut self, ctx: &mut Context, key: Key) {
+        if let Some(runner) = &mut self.upkeep {
+            runner.key_watch.start(ctx, key, Instant::now());
+        }
+    }
+
+    pub(in crate::node) fn run_watch(&mut self, ctx: &mut Context) {
+        if let Some(runner) = &mut self.upkeep {
+            runner.key_watch.poll(ctx, &runner.upkeep, Instant::now());
+        }
+    }
+
     pub(in crate::node) fn store_received_values(&mut self, ctx: &mut Context) {
         if let Some(runner) = &mut self.upkeep {
             runner.apply_store_changes(ctx);
@@ -284,7 +299,7 @@ impl Queries {
         let (peer, id, result) = match event {
             version_protocol::Event::Request { peer, request, channel } => {
                 if let Some(response) = runner.upkeep.on_request(peer, request, ctx, now) {
-                    versions(ctx).send_response(peer, channel, response);
+                    ctx.versions().send_response(peer, channel, response);
                 }
                 return;
             }
@@ -297,7 +312,11 @@ impl Queries {
         match (runner.offers.remove(&id), result) {
             (true, Ok(response)) => runner.upkeep.on_response(peer, response, ctx, now),
             (true, Err(_)) => runner.upkeep.on_request_failed(peer, ctx, now),
-            (false, result) => self.version_checks.on_response(peer, id, result),
+            (false, result) => {
+                let reply = result.as_ref().ok().and_then(|response| response.items.first().copied());
+                runner.key_watch.on_response(ctx, &mut runner.upkeep, (peer, id), reply);
+                self.version_checks.on_response(peer, id, result);
+            }
         }
     }
 
@@ -313,7 +332,8 @@ impl Queries {
 
     /// Makes upkeep hand this node's values over to its peers, because the node is about to exit.
     pub(in crate::node) fn stop_upkeep(&mut self, ctx: &mut Context) {
-        let Some(upkeep) = self.upkeep() else { return };
+        let Some(UpkeepRunner { upkeep, key_watch, .. }) = self.upkeep.as_deref_mut() else { return };
+        key_watch.stop();
         upkeep.stop(ctx, Instant::now());
         if upkeep.unconfirmed_count() > 0 && ctx.kademlia().is_paused() {
             ctx.kademlia_mut().resume();
@@ -369,7 +389,7 @@ impl Queries {
             Action::Send { job, record, peers } => self.send_value(ctx, job, record, peers),
             Action::Offer { peer, request } => {
                 if let Some(runner) = &mut self.upkeep {
-                    runner.offers.insert(send_version_request(ctx, peer, request));
+                    runner.offers.insert(ctx.send_version_request(peer, request));
                 }
             }
             Action::MarkSent(record) => ctx.kad().store_mut().mark_sent(&record),
@@ -417,16 +437,6 @@ pub(super) fn check_store(ctx: &mut Context) {
     for warning in warnings {
         ctx.warn(warning);
     }
-}
-
-fn versions(ctx: &mut Context) -> &mut version_protocol::Behaviour {
-    &mut ctx.swarm.behaviour_mut().versions.as_mut().expect("a node with upkeep has versions").0
-}
-
-pub(super) fn send_version_request(ctx: &mut Context, peer: PeerId, request: Request) -> ExchangeId {
-    let keys = request.items.len();
-    debug!(target: log_target::REPUBLISH, node = %ctx.local_peer_id, %peer, keys, "comparing versions");
-    versions(ctx).send_request(peer, request)
 }
 
 /// Returns why this node must not republish its value, if that is an IPNS record.

@@ -14,10 +14,10 @@ use libp2p::{
     request_response::OutboundFailure,
 };
 
-use super::{FollowUp, Queries, upkeep_runner::send_version_request};
+use super::{FollowUp, Queries};
 use crate::{
     dht::{
-        Key, PeerId, QueryId, Version,
+        Key, PeerId, QueryId,
         newest::{self, ChosenValue, Criterion},
     },
     event::{CopyReport, Event},
@@ -27,7 +27,7 @@ use crate::{
         kademlia::{FinishedQuery, Step},
         store::record_key,
         upkeep::{Doubt, FoundCopy},
-        version_protocol::{Item, Request, Response},
+        version_protocol::{Request, Response},
     },
     time_of_day,
 };
@@ -141,9 +141,7 @@ impl Queries {
             if copy.holder == ctx.local_peer_id {
                 copy.add_version(upkeep.describe(&check.key, ctx));
             } else if upkeep.may_have_versions(&copy.holder) {
-                let items = vec![Item { key: check.key.clone(), offer: None }];
-                let request = Request { clock: Version::from_time(time_of_day::now()), items };
-                check.open_requests.push(send_version_request(ctx, copy.holder, request));
+                check.open_requests.push(ctx.send_version_request(copy.holder, Request::for_stamp_of(&check.key)));
             }
         }
         check

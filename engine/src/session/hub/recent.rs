@@ -178,6 +178,7 @@ fn estimate_size(event: &Event) -> usize {
             // The estimate includes the derived data.
             ITEM_BYTES * (4 + 2 * outcome.closest.len() + outcome.unconfirmed.len())
         }
+        Event::WatchStarted { key } => key.bytes().len(),
         Event::PeerAddresses { addresses, .. } => 2 * ITEM_BYTES * addresses.len(),
         Event::StoreChecked { checks, .. } => ITEM_BYTES * checks.len(),
         Event::Node(NodeEvent::RecordFound { value, .. }) => value.len(),

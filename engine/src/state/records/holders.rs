@@ -8,6 +8,7 @@ mod providers;
 mod sightings;
 #[cfg(test)]
 mod tests;
+mod watched;
 
 pub use changes::Changes;
 pub use providers::{Providers, Provision};
@@ -18,17 +19,20 @@ use std::{
     collections::{BTreeMap, BTreeSet},
 };
 
-use super::RecordEntry;
+use super::{
+    RecordEntry,
+    previews::{Preview, preview},
+};
 use crate::{
-    dht::{Key, Mode, PeerId, Timestamp},
+    dht::{Key, Mode, PeerId, SignedValue, Timestamp},
     event::{NodeIndex, RecordKind},
-    format::format_long_duration,
+    format::{format_ago, format_long_duration},
     state::{
         DemoNetwork, State,
         demo::{LifecycleState, NodeRole},
     },
 };
-use sightings::{RecordLog, Sighting};
+use sightings::{Fingerprint, RecordLog, Sighting};
 
 /// The record that is asked about.
 #[derive(Clone, Copy)]
@@ -96,17 +100,33 @@ impl NodeHolding {
 pub enum Evidence {
     /// The demo network knows the stores of its nodes.
     Complete,
-    /// Some peers were checked. This is the oldest sighting of a copy, or without a copy, of anything.
-    Seen(Timestamp),
+    /// All peers with a copy keep confirming it to a watch.
+    Watched,
+    /// Some peers were checked. These are the oldest and the newest sighting of a copy, or without one, of anything.
+    Seen(Timestamp, Timestamp),
     /// No copy was seen, but an announcement was sent.
     Sent,
     #[default]
     None,
 }
 
+impl Evidence {
+    /// Returns when the copies were seen, as in "30 s ago", if that is true of all of them.
+    pub fn format_ago(self, now: Timestamp) -> Option<String> {
+        let Self::Seen(oldest, newest) = self else { return None };
+        Some(format_ago(oldest, now)).filter(|ago| *ago == format_ago(newest, now))
+    }
+
+    pub fn is_current(self) -> bool {
+        matches!(self, Self::Complete | Self::Watched)
+    }
+}
+
 #[derive(Clone, Debug, Default)]
 pub struct Holders {
     pub evidence: Evidence,
+    /// Whether a watch has found a newer value, which this node has neither stored nor read.
+    pub is_unread: bool,
     /// What this node holds, which is a copy or another value.
     pub own: Option<Holding>,
     /// The peers of which anything is known.
@@ -164,6 +184,7 @@ impl State {
         let judge = |(peer, sighting): (&PeerId, &Sighting)| (*peer, self.judge(subject, &log, peer, sighting, now));
         let mut holders = Holders {
             evidence: Evidence::None,
+            is_unread: log.found.as_ref().is_some_and(|found| self.is_unread(found)),
             own: self.own_holding(subject, &log, now),
             peers: log.peers.iter().map(judge).collect(),
             seen_with_record: log
@@ -173,12 +194,7 @@ impl State {
                 .map(|(peer, _)| *peer)
                 .collect(),
         };
-        let seen_at = |peer: &PeerId| log.peers[peer].at;
-        holders.evidence = match holders.peers_with(Holding::Copy).map(seen_at).min() {
-            Some(at) => Evidence::Seen(at),
-            None if holders.peers_with(Holding::Sent).next().is_some() => Evidence::Sent,
-            None => log.peers.keys().map(seen_at).min().map_or(Evidence::None, Evidence::Seen),
-        };
+        holders.evidence = self.weigh_evidence(subject, &log, &holders);
 
         let (Oracle::Demo(demo) | Oracle::RecordedDemo(demo)) = oracle else { return holders };
         if matches!(oracle, Oracle::Demo(_)) || self.is_recorded_in_full(subject, &log, &holders, demo) {
@@ -186,6 +202,41 @@ impl State {
         }
         self.apply_ground_truth(subject, &mut holders, demo);
         holders
+    }
+
+    fn is_unread(&self, value: &Fingerprint) -> bool {
+        value.size.is_none() && self.previews.get(value.digest).is_none()
+    }
+
+    fn weigh_evidence(&self, subject: Subject, log: &RecordLog, holders: &Holders) -> Evidence {
+        let seen = |times: Vec<Timestamp>| Some(Evidence::Seen(*times.iter().min()?, *times.iter().max()?));
+        let seen_at = |peer: &PeerId| log.peers[peer].at;
+        let is_watched = |holder: &PeerId| self.key_watch.responses(subject.key).any(|(peer, ..)| peer == *holder);
+        let copies = || holders.peers_with(Holding::Copy);
+        match seen(copies().map(seen_at).collect()) {
+            Some(_) if subject.kind == RecordKind::Value && copies().all(is_watched) => Evidence::Watched,
+            Some(evidence) => evidence,
+            None if holders.peers_with(Holding::Sent).next().is_some() => Evidence::Sent,
+            None => seen(log.peers.keys().map(seen_at).collect()).unwrap_or_default(),
+        }
+    }
+
+    /// Returns the value of each node that is known to have one, including this node, as far as its text is known.
+    pub fn held_values(&self, key: &Key, holders: &Holders, now: Timestamp) -> BTreeMap<PeerId, Preview> {
+        let key = &Key::new(key.bytes());
+        let log = self.record_log(Subject::new(RecordKind::Value, key), now);
+        let own_value = self.records.find_value(key).and_then(|record| record.value.as_deref());
+        let own = own_value.filter(|value| SignedValue::decode(key, value).is_none()).map(preview);
+        let own = own.or_else(|| self.previews.get(self.own_digest(key)?));
+        let current = log.found.as_ref().map_or_else(|| own.clone(), |found| self.previews.get(found.digest));
+
+        let value_of = |peer: &PeerId| match holders.get(peer) {
+            Holding::Copy => current.clone(),
+            Holding::OtherValue => self.previews.get(log.peers.get(peer)?.value.as_ref()?.digest),
+            _ => None,
+        };
+        let peers = holders.peers.keys().filter_map(|peer| Some((*peer, value_of(peer)?)));
+        peers.chain(own.map(|value| (self.session.peer, value))).collect()
     }
 
     /// Returns the k closest of `servers`, which ought to hold a record, closest first.

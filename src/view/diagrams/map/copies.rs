@@ -38,6 +38,9 @@ pub(super) struct Copies<'a> {
     scene: &'a Scene<'a>,
     target: &'a SortTarget,
     evidence: Evidence,
+    /// Whether the copies are of a value that this node has not read, and whether it knows of one before that.
+    is_unread: bool,
+    has_earlier_value: bool,
     providers: Providers,
     /// What each node holds, including this node. Peers that are gone or were not checked have no entry.
     holdings: BTreeMap<PeerId, Holding>,
@@ -57,7 +60,7 @@ impl<'a> Copies<'a> {
     ) -> Self {
         let state = scene.state;
         let is_storing = query.is_some_and(|query| query.kind.stores() && query.finished.is_none());
-        let Holders { evidence, own, peers, .. } = if scene.hides.holders {
+        let Holders { evidence, is_unread, own, peers, .. } = if scene.hides.holders {
             Holders::default()
         } else {
             scene.holders(Subject::new(target.kind, &target.key))
@@ -67,7 +70,20 @@ impl<'a> Copies<'a> {
         let holdings = checked.chain(own.map(|holding| (state.session.peer, holding))).collect();
 
         let providers = scene.providers(target.kind, &target.key);
-        let mut copies = Self { scene, target, evidence, providers, holdings, closest: Vec::new(), is_storing, query };
+        let has_earlier_value =
+            own.is_some() || query.is_some_and(|query| query.kind.stores() || query.found_value().is_some());
+        let mut copies = Self {
+            scene,
+            target,
+            evidence,
+            is_unread,
+            has_earlier_value,
+            providers,
+            holdings,
+            closest: Vec::new(),
+            is_storing,
+            query,
+        };
         copies.closest =
             if scene.knows_all_nodes() { copies.closest_demo_nodes() } else { copies.closest_peers(builder) };
         copies

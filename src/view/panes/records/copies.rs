@@ -54,8 +54,13 @@ pub(crate) fn write(page: &mut PageWriter, scene: &Scene, record: &RecordEntry) 
             page.advice(scene, &note);
             return Legend::default();
         }
-        Evidence::Seen(_) if holders.peers_with(Holding::Copy).next().is_none() => {}
-        Evidence::Seen(at) => page.note(&format!("Last seen {}", text::format_ago(at, now))),
+        Evidence::Seen(..) => {
+            let has_copy = holders.peers_with(Holding::Copy).next().is_some();
+            if let Some(ago) = holders.evidence.format_ago(now).filter(|_| has_copy) {
+                page.note(&format!("Last seen {ago}"));
+            }
+        }
+        Evidence::Watched => page.note("As the peers report them now"),
         Evidence::Sent => page.note("Peers do not acknowledge provider records"),
         Evidence::Complete => page.note("As the demo network knows them"),
     }

@@ -49,7 +49,7 @@ async fn play_checked(network: &mut Network, step: &str) {
     if let Some(outcome) = network.play(step).await {
         claims::check_command(network, &outcome, &before).await;
     }
-    checks::check_all(network).await;
+    Box::pin(checks::check_all(network)).await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 1)]

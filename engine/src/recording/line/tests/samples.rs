@@ -153,6 +153,11 @@ fn miscellaneous_events() -> Vec<Event> {
     events.extend(lecture_captions().map(|caption| Event::Caption(caption.into())));
     events.push(Event::SignedValuesOnly);
     events.push(Event::NoPeerReached { query: QUERY_ID });
+    events.push(Event::WatchStarted { key: key() });
+    for stamp in [Some(crate::dht::Stamp::new(crate::dht::Version(1_700_000_000_000), b"hello")), None] {
+        events.push(Event::WatchResponse { peer: peer(2), stamp });
+    }
+    events.extend([Event::WatchTimedOut { peer: peer(2) }, Event::WatchEnded]);
     let other_protocol = Some("/chat/kad/1.0.0".to_owned());
     let ping = PingReport { role: Some(crate::dht::OtherRole::OtherDht), other_protocol, ..PingReport::default() };
     events.push(Event::Pinged(Box::new(ping)));

@@ -12,14 +12,13 @@ use super::{Holding, NodeHolding, Subject};
 use crate::{
     dht::{Digest, Key, Kind, PeerId, QueryId, RpcKind, Timestamp},
     event::{KeyReport, PeerCopy, RecordKind, StoreCheck},
-    format::preview_value_with_limit,
     state::{
         HashMap, Peer, Query, State,
         queries::{
             MAX_EXAMINED_QUERIES,
             lookup::{PeerStage, StoreStatus},
         },
-        records::RecordEntry,
+        records::{RecordEntry, previews::preview},
     },
 };
 
@@ -30,7 +29,6 @@ const KEPT_QUERIES: u64 = 1_024;
 const MAX_PEERS: usize = 128;
 /// No view names more providers than this. A popular key on IPFS has thousands.
 const MAX_PROVIDERS: usize = 200;
-const MAX_VALUE_CHARS: usize = 24;
 const RETURNED_NONE: &str = "returned none";
 /// TTLs are sent in whole seconds, so a copy can expire this much earlier than computed.
 const TTL_RESOLUTION: Duration = Duration::from_secs(1);
@@ -64,8 +62,8 @@ pub(super) struct Sighting {
     /// Whether the peer had the record at its last successful check.
     pub(super) had_record: bool,
     pub(super) expires_at: Option<Timestamp>,
-    /// The value that the peer returned.
-    value: Option<Fingerprint>,
+    /// The value that the peer returned, or has reported to a watch.
+    pub(super) value: Option<Fingerprint>,
     /// The providers that it returned to a direct request. The events of a lookup do not say who returned which.
     providers: Vec<PeerId>,
     /// When it was last sent this node's announcement.
@@ -75,7 +73,7 @@ pub(super) struct Sighting {
 }
 
 impl Sighting {
-    fn new(at: Timestamp, holding: Holding, note: impl Into<Cow<'static, str>>) -> Self {
+    pub(super) fn new(at: Timestamp, holding: Holding, note: impl Into<Cow<'static, str>>) -> Self {
         Self {
             at,
             seen: NodeHolding::new(holding, note),
@@ -88,7 +86,15 @@ impl Sighting {
         }
     }
 
-    fn from_empty_response(at: Timestamp, kind: RecordKind) -> Self {
+    pub(super) fn with_value(self, value: Fingerprint) -> Self {
+        Self { value: Some(value), ..self }
+    }
+
+    pub(super) fn is_copy(&self) -> bool {
+        self.seen.holding == Holding::Copy
+    }
+
+    pub(super) fn from_empty_response(at: Timestamp, kind: RecordKind) -> Self {
         match kind {
             RecordKind::Value => Self::new(at, Holding::Nothing, "has no copy"),
             RecordKind::Provider => Self { is_inconclusive: true, ..Self::new(at, Holding::Unchecked, RETURNED_NONE) },
@@ -132,23 +138,26 @@ impl Sighting {
 
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(super) struct Fingerprint {
-    size: usize,
-    digest: Digest,
+    /// This is `None` for a value of which only a watch has told.
+    pub(super) size: Option<usize>,
+    pub(super) digest: Digest,
 }
 
 impl Fingerprint {
     fn new(value: &[u8]) -> Self {
-        Self { size: value.len(), digest: Digest::new(value) }
+        Self { size: Some(value.len()), digest: Digest::new(value) }
     }
 
     /// Of a large record, only the size is known.
     pub(super) fn is_in(&self, record: &RecordEntry) -> bool {
-        self.size == record.size && record.value.as_deref().is_none_or(|value| Digest::new(value) == self.digest)
+        let has_digest = |value: &[u8]| Digest::new(value) == self.digest;
+        self.size.is_none_or(|size| size == record.size)
+            && record.value.as_deref().map_or(self.size.is_some(), has_digest)
     }
 }
 
 impl RecordLog {
-    fn on_value_changed(&mut self, found: Option<Fingerprint>, at: Timestamp) {
+    pub(super) fn on_value_changed(&mut self, found: Option<Fingerprint>, at: Timestamp) {
         self.found = found;
         self.changed_at = at;
         self.peers.retain(|_, sighting| matches!(sighting.seen.holding, Holding::Copy | Holding::OtherValue));
@@ -166,13 +175,15 @@ impl RecordLog {
 
     pub(super) fn is_current(&self, value: &[u8], own: Option<&RecordEntry>) -> bool {
         let value = Fingerprint::new(value);
-        self.found.as_ref().map_or_else(|| own.is_some_and(|record| value.is_in(record)), |found| *found == value)
+        self.found
+            .as_ref()
+            .map_or_else(|| own.is_some_and(|record| value.is_in(record)), |found| found.digest == value.digest)
     }
 
     fn sighting_of(&self, value: &[u8], own: Option<&RecordEntry>, at: Timestamp) -> Sighting {
         let holding = if self.is_current(value, own) { Holding::Copy } else { Holding::OtherValue };
-        let note = format!("returned {}", preview_value_with_limit(value, MAX_VALUE_CHARS));
-        Sighting { value: Some(Fingerprint::new(value)), ..Sighting::new(at, holding, note) }
+        let note = format!("returned {}", preview(value));
+        Sighting::new(at, holding, note).with_value(Fingerprint::new(value))
     }
 
     fn add_providers<'a>(&mut self, providers: impl IntoIterator<Item = &'a PeerId>, at: Timestamp) {
@@ -183,7 +194,7 @@ impl RecordLog {
         }
     }
 
-    fn add(&mut self, peer: PeerId, mut sighting: Sighting) {
+    pub(super) fn add(&mut self, peer: PeerId, mut sighting: Sighting) {
         self.add_providers(&sighting.providers, sighting.at);
         if let Some(earlier) = self.peers.get_mut(&peer) {
             let proves_less = match earlier.seen.holding {
@@ -207,7 +218,7 @@ impl RecordLog {
             }
         }
         self.peers.insert(peer, sighting);
-        let worth = |sighting: &Sighting| (sighting.seen.holding == Holding::Copy, sighting.at);
+        let worth = |sighting: &Sighting| (sighting.is_copy(), sighting.at);
         if self.peers.len() > MAX_PEERS
             && let Some((&least, _)) = self.peers.iter().min_by_key(|(_, sighting)| worth(sighting))
         {
@@ -226,7 +237,7 @@ fn record_kind(query: &Query) -> Option<RecordKind> {
 
 impl Sightings {
     /// Returns `None` if there is no room. What the node does by itself never pushes out what the user has looked at.
-    fn get_or_insert(&mut self, kind: RecordKind, key: &Key) -> Option<&mut RecordLog> {
+    pub(super) fn get_or_insert(&mut self, kind: RecordKind, key: &Key) -> Option<&mut RecordLog> {
         let id = log_id(kind, key);
         let log =
             if self.logs.len() < MAX_RECORDS { self.logs.entry(id).or_default() } else { self.logs.get_mut(&id)? };
@@ -292,7 +303,7 @@ impl Sightings {
 }
 
 impl State {
-    /// Returns the log of a record, including what the running queries have seen so far.
+    /// Returns the log of a record, including what the running queries and the watch have seen so far.
     pub(super) fn record_log(&self, subject: Subject, now: Timestamp) -> Cow<'_, RecordLog> {
         let log = self.sightings.logs.get(&log_id(subject.kind, subject.key));
         let mut log = log.map_or_else(Cow::default, |log| Cow::Borrowed(&**log));
@@ -300,6 +311,9 @@ impl State {
             if record_kind(query) == Some(subject.kind) && query.key.bytes() == subject.key.bytes() {
                 self.add_query(log.to_mut(), query, now);
             }
+        }
+        if subject.kind == RecordKind::Value && self.key_watch.responses(subject.key).next().is_some() {
+            self.add_watch(log.to_mut(), &Key::new(subject.key.bytes()), now);
         }
         log
     }

@@ -2,7 +2,6 @@
 
 use super::{Copies, has_recovered};
 use crate::view::{
-    Scene,
     diagrams::map::{mark::Mark, tree::Bracket},
     widgets::{names, page_writer::Answer, text},
 };
@@ -15,6 +14,8 @@ use kadscope_engine::{
         records::holders::{Evidence, Holding, Provision},
     },
 };
+
+const MAX_ADVICE_WIDTH: usize = 60;
 
 /// The word that sets the k closest nodes apart from even closer ones that do not count, as in "4 closest running".
 #[derive(Clone, Copy, PartialEq, Eq, strum::Display)]
@@ -77,7 +78,7 @@ impl Copies<'_> {
             2.. if held == total => "all".to_owned(),
             _ => held.to_string(),
         };
-        let is_current = self.evidence == Evidence::Complete;
+        let is_current = self.evidence.is_current();
         let labels = if self.evidence == Evidence::Sent {
             vec![format!("{subject}: sent to {share}")]
         } else if self.target.kind == RecordKind::Provider {
@@ -100,6 +101,7 @@ impl Copies<'_> {
     pub(in crate::view::diagrams::map) fn answer(&self, name: &str, closer_faults: &[Mark]) -> Answer {
         let headline = match self.describe_providers(name) {
             Some(providers) => format!("{providers} {}", self.describe_pointers(closer_faults)),
+            None if self.is_unread => self.describe_unread(name),
             None => self.describe_holders(name, closer_faults),
         };
         Answer::new(headline, self.remarks(closer_faults).join(" "))
@@ -120,6 +122,11 @@ impl Copies<'_> {
             }
             Provision::Withdrawn => format!("{subject} no longer {verb} {name}."),
         })
+    }
+
+    /// Returns the age of the sightings after a blank, or nothing if their ages differ.
+    fn when_seen(&self) -> String {
+        self.evidence.format_ago(self.scene.now).map(|ago| format!(" {ago}")).unwrap_or_default()
     }
 
     /// Returns the nodes that hold a provider record without being a provider.
@@ -164,8 +171,8 @@ impl Copies<'_> {
     fn describe_pointer_count(&self, count: usize) -> String {
         let nodes = pluralize(count, "other node");
         match self.evidence {
-            Evidence::Seen(at) if text::format_age(at, self.scene.now).is_some() => {
-                format!("{nodes} knew that {}.", text::format_ago(at, self.scene.now))
+            Evidence::Seen(oldest, _) if text::format_age(oldest, self.scene.now).is_some() => {
+                format!("{nodes} knew that{}.", self.when_seen())
             }
             _ => format!("{nodes} {} that.", inflect(count, "knows", "know")),
         }
@@ -195,7 +202,7 @@ impl Copies<'_> {
             uppercase_first(&self.describe_closest_holders(closer_faults)) + comma
         };
         let predicate = match self.evidence {
-            Evidence::Seen(at) => format!("pointed to {pointee} {}", text::format_ago(at, self.scene.now)),
+            Evidence::Seen(..) => format!("pointed to {pointee}{}", self.when_seen()),
             _ => format!("{} to {pointee}", inflect(held, "points", "point")),
         };
 
@@ -228,6 +235,20 @@ impl Copies<'_> {
         } else {
             None
         }
+    }
+
+    /// Says that peers have a value of which this node knows only the version.
+    fn describe_unread(&self, name: &str) -> String {
+        let holders: Vec<PeerId> = self.holders().copied().collect();
+        let value = if self.has_earlier_value { "A newer value" } else { "A value" };
+        let place = match (&holders[..], self.evidence) {
+            ([], _) => "was on a peer that is gone or has dropped it".to_owned(),
+            (_, Evidence::Watched) => format!("is on {}", names::in_sentence(self.scene, &holders)),
+            _ => format!("was seen{} on {}", self.when_seen(), names::in_sentence(self.scene, &holders)),
+        };
+        let command = format!("; get {} reads it", self.scene.state.key_argument(RecordKind::Value, &self.target.key));
+        let advice = if holders.is_empty() { String::new() } else { self.scene.command_hint(command) };
+        format!("{value} of {name} {place}{}.", text::escape_truncated(&advice, MAX_ADVICE_WIDTH))
     }
 
     fn describe_holders(&self, name: &str, closer_faults: &[Mark]) -> String {
@@ -294,7 +315,7 @@ impl Copies<'_> {
 
     fn describe_other_values(&self) -> Option<String> {
         let count = self.other_value_count();
-        let verb = if self.evidence == Evidence::Complete { inflect(count, "has", "have") } else { "had" };
+        let verb = if self.evidence.is_current() { inflect(count, "has", "have") } else { "had" };
         (count > 0).then(|| format!("{} {verb} a different value.", pluralize(count, "node")))
     }
 
@@ -336,7 +357,7 @@ impl Copies<'_> {
     }
 
     fn describe_spread(&self, subject: &str, closer_faults: &[Mark]) -> String {
-        let Scene { state, now, .. } = *self.scene;
+        let state = self.scene.state;
         let held = self.count_closest(|peer| self.has_copy(peer));
         let closest = self.describe_closest_holders(closer_faults);
         let (is_own_copy_extra, farther) = if self.spans_all_peers() {
@@ -354,9 +375,7 @@ impl Copies<'_> {
         };
         let rest = self.describe_obstacle(closer_faults).unwrap_or(rest);
         match self.evidence {
-            Evidence::Seen(at) => {
-                format!("{subject} was seen {} on {closest}{rest}.", text::format_ago(at, now))
-            }
+            Evidence::Seen(..) => format!("{subject} was seen{} on {closest}{rest}.", self.when_seen()),
             Evidence::Sent => format!("{subject} was sent to {closest}."),
             _ => format!("{subject} is on {closest}{rest}."),
         }

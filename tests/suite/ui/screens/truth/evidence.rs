@@ -168,15 +168,16 @@ async fn holder_that_does_not_respond_is_not_checked() {
 }
 
 #[tokio::test]
-async fn every_response_counts_and_the_oldest_dates_them_all() {
+async fn every_response_counts_and_an_age_is_true_of_all() {
     let steps = ["join alice", "join bob", "alice: put foo bar", "bob: remove foo", "alice: ask @bob foo"];
     assert_shows(&record_view(&play(Setup::Regular, &steps).await, "alice", None), "(bob)  has no copy");
 
     // After their greetings, the nodes do not compare their values again.
     let steps = ["join alice", "alice: put foo bar", "join bob", "await foo", "join carol", "await foo", "later"];
     let mut network = begin(Setup::Regular, &steps).await;
-    play_checked(&mut network, "alice: ask @bob foo").await;
     assert_shows(&query_view(&network, "alice", Pane::Nodes), "min ago on both");
+    play_checked(&mut network, "alice: ask @bob foo").await;
+    assert_shows(&query_view(&network, "alice", Pane::Nodes), "was seen on both");
 }
 
 #[tokio::test]

@@ -62,6 +62,7 @@ fn compare_with_recording(member: &Member) -> Comparison {
         unsent_records,
         program,
         rule_set,
+        key_watch,
         // Notices, routing changes and crawls.
         notices: _,
         routing_changes: _,
@@ -76,6 +77,7 @@ fn compare_with_recording(member: &Member) -> Comparison {
         peer_reports: _,
         copy_history: _,
         sightings: _,
+        previews: _,
         // These describe the observer instead of the node.
         wall_clock_anchor: _,
         snapshot_at: _,
@@ -98,6 +100,7 @@ fn compare_with_recording(member: &Member) -> Comparison {
     compare("the name", name, &live.name)?;
     compare("the quorum", quorum, &live.quorum)?;
     compare("the pause", paused, &live.paused)?;
+    compare("the watched key", &key_watch.key(), &live.key_watch.key())?;
     compare("the rules", rule_set, &live.rule_set)?;
     compare("the external addresses", &program.external_addresses, &live.program.external_addresses)?;
 

@@ -330,6 +330,15 @@ impl Member {
         states
     }
 
+    pub(super) fn watch(&self, key: &str) {
+        self.session.commands.watch_key(Key::new(key));
+    }
+
+    /// Counts the recorded events whose names begin with `prefix`.
+    pub(super) fn count_events(&self, prefix: &str) -> usize {
+        fs::read_to_string(&self.recording).unwrap_or_default().matches(&format!(r#""event":"{prefix}"#)).count()
+    }
+
     pub(super) fn live(&self) -> World {
         let state = self.session.observed.read(State::clone);
         let demo = self.session.demo.borrow().clone();

@@ -5,7 +5,7 @@ use kadscope_engine::{command::Listing, state::State};
 use super::{
     super::*,
     begin,
-    checks::list,
+    checks::{draw, list},
     first_steps::unwrapped,
     network::{Member, Network, Setup},
     play_checked,
@@ -63,6 +63,51 @@ async fn update_reaches_holders_and_a_former_publisher_that_reads_it() {
     network.play(&format!("{publisher}: get color")).await;
     let has_caught_up = || !holds(&network.members[publisher].live().state, "blue");
     wait_until_async(has_caught_up, || queries(&network, publisher)).await;
+}
+
+async fn await_text(network: &Network, name: &str, text: &str) {
+    let shown = || unwrapped(&draw(&network.members[name].live().with_pane(Pane::Nodes)).text());
+    wait_until_async(|| shown().contains(text), || format!("{name} lacks {text:?}: {}", shown())).await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 1)]
+async fn watch_repairs_an_own_copy_but_fetches_no_other() {
+    let (mut network, [_, _, other, reader, publisher]) = start().await;
+    network.play(&format!("{publisher}: put color blue")).await;
+    network.play(&format!("{reader}: get color")).await;
+    for name in [publisher, reader] {
+        network.members[name].watch("color");
+        await_text(&network, name, "“color” is on both of its closest").await;
+    }
+
+    network.play(&format!("{other}: put color green")).await;
+    await_value(&network, publisher, "green").await;
+    await_text(&network, reader, "A newer value of “color” is on").await;
+    await_text(&network, reader, "; get color reads it.").await;
+    assert!(network.members[reader].live().state.records.is_empty());
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 1)]
+async fn watch_reports_only_changes_and_rests_during_a_pause() {
+    let mut network = begin(Setup::Regular, &["join alice", "join bob", "join carol", "alice: put color red"]).await;
+    let await_events = async |network: &Network, name: &str, count: usize| {
+        let recorded = || network.members["alice"].count_events(name);
+        wait_until_async(|| recorded() == count, || format!("{} of {count} {name}", recorded())).await;
+    };
+    network.members["alice"].watch("color");
+    await_events(&network, "watch_response", 3).await;
+
+    network.play("crash carol").await;
+    await_events(&network, "watch_timed_out", 1).await;
+    network.play("alice: pause").await;
+    await_events(&network, "watch_ended", 1).await;
+    await_events(&network, "watch_", 6).await;
+
+    network.play("alice: resume").await;
+    await_events(&network, "watch_response", 5).await;
+    network.members["alice"].watch("/ipns/name");
+    await_events(&network, "watch_ended", 2).await;
+    await_events(&network, "watch_started", 2).await;
 }
 
 /// `KADSCOPE_TALKS=10` repeats the talk with new identities.

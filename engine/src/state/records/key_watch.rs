@@ -1,0 +1,77 @@
+//! What the nodes of a small network say that they hold under the watched key, and how that has changed.
+
+use std::collections::{BTreeMap, VecDeque};
+
+use crate::{
+    dht::{Digest, Key, PeerId, Stamp, Timestamp},
+    event::Event,
+    state::push_bounded,
+};
+
+/// This is more than a screen has rows.
+const MAX_CHANGES: usize = 256;
+/// A node watches far fewer peers, but a recording can name any number.
+const MAX_RESPONSES: usize = 64;
+
+#[derive(Clone, Debug, Default)]
+pub struct KeyWatch {
+    key: Option<Key>,
+    /// The response of each node that keeps responding, including this one, and since when it has been the same.
+    responses: BTreeMap<PeerId, (Option<Stamp>, Timestamp)>,
+    changes: VecDeque<CopyChange>,
+}
+
+/// A node has got, replaced or lost its copy of a watched value.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct CopyChange {
+    pub at: Timestamp,
+    pub key: Key,
+    pub peer: PeerId,
+    /// The value that the node holds now.
+    pub digest: Option<Digest>,
+    /// Whether the key had a value before, but no node had this one.
+    pub is_update: bool,
+}
+
+impl KeyWatch {
+    pub fn key(&self) -> Option<&Key> {
+        self.key.as_ref()
+    }
+
+    pub fn changes_newest_first(&self) -> impl Iterator<Item = &CopyChange> {
+        self.changes.iter().rev()
+    }
+
+    /// Returns the standing responses about a key, each with the time since which it has been the same.
+    pub(super) fn responses(&self, key: &Key) -> impl Iterator<Item = (PeerId, Option<Stamp>, Timestamp)> + Clone {
+        let is_watched = self.key.as_ref().is_some_and(|watched| watched.bytes() == key.bytes());
+        self.responses.iter().filter(move |_| is_watched).map(|(peer, (stamp, since))| (*peer, *stamp, *since))
+    }
+
+    /// Returns the events that continue the watch in a snapshot.
+    pub(crate) fn to_events(&self) -> impl Iterator<Item = Event> {
+        let responses = self.responses.iter().map(|(&peer, &(stamp, _))| Event::WatchResponse { peer, stamp });
+        self.key.clone().map(|key| Event::WatchStarted { key }).into_iter().chain(responses)
+    }
+
+    pub(in crate::state) fn set_key(&mut self, key: Option<Key>) {
+        self.key = key;
+        self.responses.clear();
+    }
+
+    pub(in crate::state) fn on_response(&mut self, peer: PeerId, stamp: Option<Stamp>, now: Timestamp) {
+        let Some(key) = self.key.clone().filter(|_| self.responses.len() < MAX_RESPONSES) else { return };
+        let digest = stamp.map(|stamp| stamp.digest);
+        let held: Vec<Digest> = self.responses.values().filter_map(|(stamp, _)| Some((*stamp)?.digest)).collect();
+        let is_update = !held.is_empty() && digest.is_some_and(|digest| !held.contains(&digest));
+
+        let earlier = self.responses.insert(peer, (stamp, now));
+        if earlier.is_some_and(|(earlier, _)| earlier.map(|stamp| stamp.digest) != digest) {
+            push_bounded(&mut self.changes, CopyChange { at: now, key, peer, digest, is_update }, MAX_CHANGES);
+        }
+    }
+
+    pub(in crate::state) fn on_timed_out(&mut self, peer: &PeerId) {
+        self.responses.remove(peer);
+    }
+}
