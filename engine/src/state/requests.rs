@@ -1,6 +1,7 @@
 //! Statistics about requests: totals in both directions, the latest requests, and outbound response times.
 
 mod histogram;
+mod incoming;
 mod sent;
 
 use std::{
@@ -15,6 +16,7 @@ use crate::dht::{
 };
 
 pub use histogram::Histogram;
+pub use incoming::{Incoming, IncomingLog};
 pub use sent::{SentRequest, SentRequests, SentStatus};
 
 /// The number of inbound requests to list. Older ones are only counted.
@@ -122,6 +124,7 @@ pub struct RequestLog {
     sent_totals: PerKind<u64>,
     /// The latest inbound requests, oldest first.
     inbound: VecDeque<ReceivedRequest>,
+    pub incoming: IncomingLog,
     pending: HashMap<PendingKey, PendingRequest>,
     /// The timings of the latest outbound requests that got a response.
     timing_samples: PerKind<VecDeque<RequestTiming>>,
@@ -170,6 +173,7 @@ impl RequestLog {
             key: rpc.key.clone(),
             reply: rpc.reply,
         };
+        self.incoming.push(&request);
         push_bounded(&mut self.inbound, request, MAX_LISTED);
     }
 
@@ -246,6 +250,7 @@ impl RequestLog {
         if snapshot.total_received() < last_known_number {
             // Totals never decrease, so the snapshot is from another run or is invalid.
             self.inbound.clear();
+            self.incoming.clear();
             last_known_number = 0;
         }
         self.received_totals = RpcKind::ALL.map(|kind| snapshot.total(Direction::In, kind));
@@ -271,6 +276,7 @@ impl RequestLog {
                 key: request.key.clone(),
                 reply: request.reply,
             };
+            self.incoming.push(&request);
             push_bounded(&mut self.inbound, request, MAX_LISTED);
         }
     }

@@ -33,6 +33,9 @@ impl State {
             self.notices.forget_visit(peer);
             self.peak_table_size = self.peak_table_size.saturating_sub(1).max(self.buckets.entry_count());
         }
+        if self.peers.get(&peer).is_some_and(Peer::is_temporary) {
+            self.requests.incoming.mark_as_temporary(&peer);
+        }
         self.peers.remove_if_temporary(peer);
         has_changed
     }

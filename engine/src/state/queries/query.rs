@@ -22,7 +22,10 @@ use crate::{
     event::{CopyReport, GroundTruth, StoreCheck, Verdict},
     format::Message,
     format::format_kind,
-    state::{Lookup, Peer, Peers, State, crawl::KnownClosest, notices::NoticeKind, queries::lookup::PeerStage},
+    state::{
+        Lookup, Peer, Peers, State, crawl::KnownClosest, notices::NoticeKind, queries::lookup::PeerStage,
+        records::previews::Preview,
+    },
 };
 
 /// Limit on the lookups kept per bootstrap, which runs one for each bucket beyond the closest non-empty one.
@@ -66,6 +69,7 @@ pub struct CopyOrigin {
 
 /// A running or finished Kademlia query.
 #[derive(Clone, Debug)]
+#[expect(clippy::struct_excessive_bools, reason = "the flags are independent")]
 pub struct Query {
     pub id: QueryId,
     pub kind: Kind,
@@ -79,6 +83,10 @@ pub struct Query {
     pub cause: Cause,
     /// Whether the query only keeps a record current. There can be thousands of these in a few seconds.
     pub is_upkeep: bool,
+    /// Whether the query sends the value of a running `put` ahead, to find out whether that needs its slow peers.
+    pub is_repeat: bool,
+    /// The value of a `put`, if it is known.
+    pub sent_value: Option<Preview>,
     /// The number of matching values or acknowledgments that the query needs to succeed.
     pub quorum_size: usize,
     pub started: Timestamp,
@@ -172,6 +180,8 @@ impl Query {
             ids: None,
             cause,
             is_upkeep: false,
+            is_repeat: false,
+            sent_value: None,
             quorum_size: needed,
             started,
             wall_clock_start: None,
@@ -378,6 +388,18 @@ impl Query {
         self.is_upkeep && self.kind == Kind::Get
     }
 
+    /// Returns whether the query is a step of the node's own routine, which is worth listing only if it fails.
+    pub fn is_routine(&self) -> bool {
+        self.is_automatic_check() || self.is_repeat || (self.kind == Kind::Bootstrap && self.cause == Cause::Automatic)
+    }
+
+    /// Returns whether a `get` found that only this node's copy differs from its result.
+    pub fn differs_only_here(&self) -> bool {
+        let best = self.best_value().map(|(value, _)| value);
+        let mut others = self.values.iter().filter(|found| Some(found.value.as_slice()) != best);
+        self.values.len() > 1 && others.all(|found| found.holders == [None])
+    }
+
     /// Says why the node has run this query by itself.
     pub fn explain_purpose(&self) -> Option<&'static str> {
         Some(match self.kind {
@@ -385,6 +407,9 @@ impl Query {
                 "The value was queued, so this node sent it by itself once a peer was reachable"
             }
             _ if !self.is_upkeep => return None,
+            _ if self.is_repeat => {
+                "This node sent the value of a put ahead, to see whether it must wait for slow peers"
+            }
             Kind::Get => "This node checked by itself which peers lack the value, or have a newer one",
             Kind::Republish => "This node sent its value again by itself, to renew or restore the copies",
             Kind::Replicate => "This node passed the value on by itself, because these peers lacked it",

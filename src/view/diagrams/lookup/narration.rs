@@ -181,6 +181,9 @@ fn result(scene: &Scene, query: &Query, lookup: &Lookup) -> Option<String> {
         }
         Kind::Closest if breaks_rule(scene, query) => None,
         Kind::Closest => Some(found_closest(scene, query, lookup)),
+        Kind::Copies if scene.state.closest_with_this_holder(query).is_some() => {
+            Some(outcome() + " This node is one of the closest, and has it.")
+        }
         Kind::Copies | Kind::ProviderCopies | Kind::Bootstrap => Some(outcome()),
     }
 }
@@ -240,13 +243,14 @@ fn found_value(scene: &Scene, query: &Query) -> Option<String> {
     let holders = named_peers(scene, query);
 
     let text = quote_value(query, value);
-    let mut dissenters = query.values.iter().filter(|found| found.value != value).flat_map(|found| &found.holders);
     let conflict = if query.values.len() == 1 {
         ""
-    } else if dissenters.all(Option::is_none) {
-        " This node has a different value."
-    } else {
+    } else if !query.differs_only_here() {
         " Other peers have a different value."
+    } else if scene.state.records.find_value(&query.key).is_some_and(|own| own.changed_at > Some(query.started)) {
+        " This node had a different value."
+    } else {
+        " This node has a different value."
     };
     if query.is_found_only_locally() {
         return Some(format!("Found {text} only on this node."));

@@ -196,11 +196,18 @@ impl<'a> Findings<'a> {
             Mark::Holder if is_own => self.changes.is_value_replaced.then(Status::former_holder),
             Mark::Holder => self.holder_status(node),
             Mark::OtherValue if !is_own && holding == Some(Holding::Gone) => self.holder_status(node),
+            Mark::OtherValue if self.is_repaired(holding) => Some(Status::new(Mark::Holder, NEW_COPY)),
             Mark::OtherValue if self.changes.is_value_replaced || holding == Some(Holding::Nothing) => {
                 Some(Status::new(Mark::FormerHolder, "had another"))
             }
             _ => None,
         }
+    }
+
+    /// Returns whether a node that had another value when a finished query read it has since got the query's.
+    fn is_repaired(&self, holding: Option<Holding>) -> bool {
+        let has_read = self.query.finished.is_some() && !self.query.kind.stores() && !self.scene.knows_all_nodes();
+        has_read && holding == Some(Holding::Copy) && !self.changes.is_value_replaced
     }
 
     /// Returns what a peer holds now. Once the value is replaced, `holders` no longer tracks the old value's peers.

@@ -31,6 +31,7 @@ use kadscope_engine::{
 /// thousands of nodes hold the key or attack it.
 const MAX_MARKS_PER_KIND: usize = 1_000;
 const MAX_KEY_WIDTH: usize = 24;
+const MAX_NAME_WIDTH: usize = 12;
 
 pub(crate) struct KeyMap<'a> {
     scene: &'a Scene<'a>,
@@ -130,6 +131,9 @@ impl<'a> KeyMap<'a> {
         }
         if !self.is_guessed() {
             add_bracket(&mut tree, copies.bracket(&closer_faults), scene.state.session.k);
+            if !scene.knows_all_nodes() {
+                name_counted_nodes(&mut tree);
+            }
         }
         if self.shows_hops() {
             tree.requests =
@@ -169,6 +173,7 @@ impl<'a> KeyMap<'a> {
                 _ if next.contains(&peer.id) => Mark::Next,
                 _ if peer.store_status == Some(StoreStatus::Pending) && query.finished.is_none() => Mark::Waiting,
                 PeerStage::Responded => Mark::Responded,
+                _ if peer.has_responded_late() && !self.scene.knows_all_nodes() => Mark::Responded,
                 _ if self.role != Role::Tour && has_recovered(self.scene.state, query, peer) => continue,
                 _ => match status::Status::for_request(self.scene, query, lookup, peer).mark {
                     status::Mark::Waiting => Mark::Waiting,
@@ -298,6 +303,27 @@ fn add_bracket(tree: &mut Tree, bracket: Bracket, k: usize) {
         node.mark = Mark::NoServer;
     }
     tree.bracket = Some(bracket);
+}
+
+/// Makes a bracket that spans a node which it does not count name those that it does.
+fn name_counted_nodes(tree: &mut Tree) {
+    let (Some(bracket), Some(nearest), Some(farthest)) = (&mut tree.bracket, tree.closest.first(), tree.closest.last())
+    else {
+        return;
+    };
+    let spanned = tree.nodes.range(nearest..=farthest).rev();
+    let (counted, others): (Vec<_>, Vec<_>) = spanned.partition(|(distance, _)| tree.closest.contains(distance));
+    if others.is_empty() || counted.len() < tree.closest.len() {
+        return;
+    }
+    let names: Vec<&str> = counted.iter().map(|(_, node)| node.name.word(MAX_NAME_WIDTH)).collect();
+    let label = format!("{} closest: {}", names.len(), names.join(", "));
+    if names.len() <= names::MAX_NAMED {
+        bracket.labels.clear();
+        bracket.subject = label;
+    } else {
+        bracket.labels.insert(0, label);
+    }
 }
 
 /// Marks the holders and the k closest nodes. Until the closest nodes are expected to have a copy, their marks show the

@@ -82,8 +82,9 @@ pub(crate) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene, pane: Pane, r
     let (address_width, max_address_width) = address_widths(scene, &peers, is_detailed).into_inner();
     let claimed_width = claimed_name_width(&peers);
     let lacks_addresses = !has_addresses || (claimed_width > 0 && area.width < MIN_WIDTH_FOR_NAME_AND_ADDRESS);
-    let has_role_column =
-        lacks_addresses && !is_detailed && peers.iter().any(|peer| peer.other_role(scene.now).is_some());
+    // Otherwise, the role stands before the short address, or after a demo node's agent.
+    let has_role_column = (if is_detailed { !is_demo } else { lacks_addresses })
+        && peers.iter().any(|peer| peer.other_role(scene.now).is_some());
     let max_hash_width = max_hash_width(area);
     // A narrow table in a demo has no address or agent column to fill the spare width, so the bucket column grows.
     let max_bucket_width = if is_demo && !is_detailed { usize::MAX } else { BUCKET_WIDTH };
@@ -145,7 +146,7 @@ pub(crate) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene, pane: Pane, r
                 .expendability(real_or_demo(scene, 1, 2))
                 .width(address_width)
                 .up_to(max_address_width)
-                .only_if(has_addresses && !has_role_column),
+                .only_if(has_addresses && (is_detailed || !has_role_column)),
             |row, _| {
                 row.peer.map(|peer| if is_detailed { full_address(scene, peer) } else { role_and_address(scene, peer) })
             },
@@ -291,7 +292,7 @@ fn bucket(scene: &Scene, row: &PeerRow) -> Line<'static> {
     Line::styled(format!("#{}", row.cpl), scene.theme.bucket(row.cpl).unwrap_or(scene.theme.quiet))
 }
 
-/// Returns a short address, after the role of a peer that is not a server. A detailed table has that beside the agent.
+/// Returns a short address, after the role of a peer that is not a server.
 fn role_and_address(scene: &Scene, peer: &Peer) -> String {
     let address = short_address(scene, peer);
     match peer.other_role(scene.now) {
@@ -318,7 +319,10 @@ fn agent(scene: &Scene, peer: &Peer) -> String {
     let agent = peer.agent.as_deref().unwrap_or_default();
     match peer.kademlia_protocol() {
         Some(protocol) if peer.is_foreign_server => format!("{protocol} ({agent})"),
-        _ => peer.other_role(scene.now).map_or_else(|| agent.to_owned(), |role| format!("{agent} ({role})")),
+        _ => match peer.other_role(scene.now).filter(|_| scene.demo.exists()) {
+            Some(role) => format!("{agent} ({role})"),
+            None => agent.to_owned(),
+        },
     }
 }
 

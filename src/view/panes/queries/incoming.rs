@@ -22,11 +22,10 @@ use crate::{
 };
 use kadscope_engine::{
     dht::{Direction, PeerId, Reply, RpcKind, Timestamp},
-    format::{pluralize, preview_value_with_limit},
+    format::pluralize,
     state::{
         peers::turnover::{Turnover, TurnoverKind},
-        records::RecordIdentity,
-        requests::ReceivedRequest,
+        requests::Incoming,
         time_series::SAMPLE_INTERVAL,
     },
 };
@@ -40,11 +39,11 @@ const HIGHLIGHTED_FOR: Duration = Duration::from_secs(3);
 const BUSY_PERIOD: Duration = Duration::from_secs(10);
 const MAX_CALM_REQUESTS: usize = 12;
 const MAX_TEXT_WIDTH: usize = 24;
-/// Returns the incoming requests that are more recent than `within`, newest first, except for `FIND_NODE` requests.
-fn recent<'a>(scene: &Scene<'a>, within: Duration) -> impl Iterator<Item = &'a ReceivedRequest> {
+
+/// Returns the incoming requests that are more recent than `within`, newest first.
+fn recent<'a>(scene: &Scene<'a>, within: Duration) -> impl Iterator<Item = &'a Incoming> {
     let now = scene.now;
-    let requests = scene.state.requests.newest_first().take_while(move |request| now.since(request.at) < within);
-    requests.filter(|request| request.kind != RpcKind::FindNode)
+    scene.state.requests.incoming.newest_first().take_while(move |entry| now.since(entry.request.at) < within)
 }
 
 fn recent_turnover<'a>(scene: &Scene<'a>) -> impl Iterator<Item = &'a Turnover> {
@@ -58,7 +57,7 @@ fn is_busy(scene: &Scene) -> bool {
 
 /// Returns the peers to highlight because they have just sent a request.
 pub(crate) fn recent_senders(scene: &Scene) -> Vec<PeerId> {
-    if is_busy(scene) { Vec::new() } else { recent(scene, HIGHLIGHTED_FOR).map(|request| request.peer).collect() }
+    if is_busy(scene) { Vec::new() } else { recent(scene, HIGHLIGHTED_FOR).map(|entry| entry.request.peer).collect() }
 }
 
 /// Returns the number of rows needed to list all recent activity, or 0 if the list is hidden or `area` is too short.
@@ -67,7 +66,7 @@ pub(super) fn count(scene: &Scene, area: Rect) -> u16 {
     if scene.hides.incoming_requests || area.height < 8 {
         return 0;
     }
-    let request_rows = if is_busy(scene) { 1 } else { recent(scene, LISTED_FOR).count() };
+    let request_rows = if is_busy(scene) { 1 } else { recent(scene, LISTED_FOR).map(|entry| entry.count).sum() };
     to_u16(request_rows + recent_turnover(scene).count())
 }
 
@@ -106,9 +105,10 @@ struct Activity {
 }
 
 impl Activity {
-    fn from_request(scene: &Scene, request: &ReceivedRequest) -> Self {
+    fn from_request(scene: &Scene, entry: &Incoming) -> Self {
+        let request = &entry.request;
         let target = ClickTarget::Row(Pane::Requests, Row::Request(request.number), None);
-        Self { at: request.at, peer: request.peer, predicate: describe(scene, request), target }
+        Self { at: request.at, peer: request.peer, predicate: describe(scene, entry), target }
     }
 
     fn from_turnover(&Turnover { at, peer, kind }: &Turnover) -> Self {
@@ -143,7 +143,7 @@ fn activity_line(scene: &Scene, activity: &Activity, width: usize) -> Line<'stat
 }
 
 /// Returns what a peer did, as the rest of a sentence that starts with its name.
-fn describe(scene: &Scene, request: &ReceivedRequest) -> String {
+pub(super) fn describe(scene: &Scene, Incoming { request, stored, .. }: &Incoming) -> String {
     let key = request
         .key
         .as_ref()
@@ -156,7 +156,12 @@ fn describe(scene: &Scene, request: &ReceivedRequest) -> String {
         (RpcKind::PutValue | RpcKind::AddProvider, Some(Reply::Refused)) => format!("sent {key}, which was refused"),
         (RpcKind::PutValue | RpcKind::AddProvider, Some(Reply::Ignored)) => format!("sent {key}, which was ignored"),
         (RpcKind::PutValue | RpcKind::AddProvider, Some(Reply::Passed)) => format!("sent {key} to the program"),
-        (RpcKind::PutValue, _) => describe_store(scene, request, &key).unwrap_or_else(|| format!("stored {key}")),
+        (RpcKind::PutValue, _) => match stored.as_ref().map(|stored| (stored.is_update, &stored.preview)) {
+            Some((true, Some(value))) => format!("changed {key} to {}", text::escape(value)),
+            Some((true, None)) => format!("changed {key}"),
+            Some((false, Some(value))) => format!("stored {key} = {}", text::escape(value)),
+            Some((false, None)) | None => format!("stored {key}"),
+        },
         (RpcKind::AddProvider, _) => format!("provides {key}"),
         (RpcKind::GetValue, Some(Reply::Value)) => format!("fetched {key}"),
         (RpcKind::GetValue, Some(_)) => format!("requested {key}, not stored here"),
@@ -166,26 +171,6 @@ fn describe(scene: &Scene, request: &ReceivedRequest) -> String {
         (RpcKind::GetProviders, _) => format!("requested providers of {key}"),
         (RpcKind::GetValue | RpcKind::FindNode, _) => format!("requested {key}"),
     }
-}
-
-/// Says which value a `PUT_VALUE` request stored under the key with this `label`.
-///
-/// The request log does not keep values, so this reads the store, and returns `None` if the record has since been
-/// overwritten or removed.
-fn describe_store(scene: &Scene, request: &ReceivedRequest, label: &str) -> Option<String> {
-    /// How much later than a request a record may arrive and still be attributed to that request. The two are reported
-    /// separately, in either order.
-    const MAX_SKEW: Duration = Duration::from_millis(100);
-
-    let record = scene.state.records.find(&RecordIdentity::new(request.key.clone()?, None))?;
-    let is_current = record.sender() == Some(request.peer) && record.last_arrived_at()?.since(request.at) <= MAX_SKEW;
-    if !is_current {
-        return None;
-    }
-    let preview = preview_value_with_limit(record.value.as_ref()?, MAX_TEXT_WIDTH);
-    let value = text::escape(&preview);
-    let is_update = record.changed_at.is_some_and(|at| request.at.since(at) <= MAX_SKEW);
-    Some(if is_update { format!("changed {label} to {value}") } else { format!("stored {label} = {value}") })
 }
 
 /// Returns a row with the incoming requests per second, averaged over the current and the previous

@@ -15,7 +15,7 @@ use crate::{
     },
 };
 use kadscope_engine::{
-    dht::{Cause, Kind, QueryId},
+    dht::{Cause, QueryId},
     state::{Query, records::runs_upkeep},
 };
 
@@ -51,7 +51,7 @@ impl<'a> VisibleQueries<'a> {
         finished = without_successful_upkeep(scene, finished);
         let finished_count = finished.len();
         if !frame::has_focus(scene, Pane::Queries) {
-            finished = chooser.without_surplus_routine(finished, remaining);
+            finished = chooser.without_surplus(finished, remaining);
         }
         let lower = chooser.window(&finished, remaining, clicked_line.map(|line| line.saturating_sub(to_u16(used))));
 
@@ -105,18 +105,18 @@ impl Chooser<'_> {
     }
 
     /// Returns whether a query ran in the background, found no problem, and is not pinned.
-    fn is_routine(&self, query: &Query) -> bool {
+    fn is_expendable(&self, query: &Query) -> bool {
         let is_ok = query.verdict.as_ref().is_none_or(|verdict| verdict.is_ok());
         is_background(query) && is_ok && Some(query.id) != self.pinned
     }
 
-    /// Keeps only as many routine queries as fit into the lines that all other queries leave.
-    fn without_surplus_routine<'a>(&self, queries: Vec<&'a Query>, height: usize) -> Vec<&'a Query> {
-        let others = queries.iter().filter(|query| !self.is_routine(query));
+    /// Keeps only as many expendable queries as fit into the lines that all other queries leave.
+    fn without_surplus<'a>(&self, queries: Vec<&'a Query>, height: usize) -> Vec<&'a Query> {
+        let others = queries.iter().filter(|query| !self.is_expendable(query));
         let mut lines: usize = others.map(|query| (self.height_of)(query)).sum();
         let mut kept = Vec::new();
         for query in queries {
-            if self.is_routine(query) {
+            if self.is_expendable(query) {
                 lines += (self.height_of)(query);
                 if lines > height {
                     continue;
@@ -133,17 +133,15 @@ pub(super) fn count(scene: &Scene) -> usize {
     without_successful_upkeep(scene, scene.state.queries.iter().collect()).len()
 }
 
-/// Removes the automatic bootstraps and checks that have succeeded, unless the user is looking through the queries.
+/// Removes the routine queries that have succeeded, unless the user is looking through the queries.
 /// Earlier failures for the same key are removed too, or they would look current. `queries` are newest first.
-fn without_successful_upkeep<'a>(scene: &Scene, mut queries: Vec<&'a Query>) -> Vec<&'a Query> {
+pub(super) fn without_successful_upkeep<'a>(scene: &Scene, mut queries: Vec<&'a Query>) -> Vec<&'a Query> {
     if !runs_upkeep(&scene.state.session) || is_browsed(scene) || shows_table(scene) {
         return queries;
     }
     let mut done = HashSet::new();
     queries.retain(|query| {
-        let is_bootstrap_or_check =
-            query.is_automatic_check() || (query.kind == Kind::Bootstrap && is_background(query));
-        if !is_bootstrap_or_check || query.finished.is_none() {
+        if !query.is_routine() || query.finished.is_none() {
             return true;
         }
         if query.is_successful() {

@@ -47,13 +47,15 @@ pub(super) fn copies_verdict(query: &Query, state: &State) -> Verdict {
 
     let mut text = opening(format_holder_count(copies));
     append_provider_checks(&mut text, copies, &checks);
-    let displaced = displaced_peer(query, copies, best_value, state);
-    if displaced.is_none() {
+    let expected = state.closest_with_this_holder(query);
+    if expected.is_some() {
+        text.push_str("; this node is one of the closest, and has it");
+    } else {
         append_local_copy(&mut text, query, copies, best_value, state);
     }
     append_differing_values(&mut text, query, copies, best_value);
     append_group(&mut text, &query.unchecked, "did not report its version", "did not report their versions");
-    append_peers_without_copy(&mut text, query, copies, displaced);
+    append_peers_without_copy(&mut text, query, copies, expected.as_deref());
     append_undialable_peers(&mut text, copies);
     if let Some(expired) = describe_expired_copies(query, state) {
         let _ = write!(text, "; {expired}");
@@ -168,21 +170,28 @@ fn append_differing_values(text: &mut Message, query: &Query, copies: &CopyRepor
     append_group(text, &unsigned_holders, singular, plural);
 }
 
-/// Returns the peer that needs no copy, because this node has taken its place among the closest.
-fn displaced_peer(query: &Query, copies: &CopyReport, best_value: Option<&[u8]>, state: &State) -> Option<PeerId> {
-    let local_value = state.records.find_value(&query.key)?.value.as_deref()?;
-    if copies.kind != RecordKind::Value || best_value != Some(local_value) || state.session.is_demo() {
-        return None;
+impl State {
+    /// Returns the k closest nodes of a `copies` query if this node is one of them, and holds the value. The query
+    /// itself counts only peers.
+    pub fn closest_with_this_holder(&self, query: &Query) -> Option<Vec<PeerId>> {
+        let copies =
+            query.copies.as_ref().filter(|copies| copies.kind == RecordKind::Value && copies.is_stored_locally)?;
+        let own = self.records.find_value(&query.key).filter(|_| !self.session.is_demo())?;
+        let best = copies.best_value(&query.key, query.wall_clock_start)?;
+        let has_it = own.size == best.len() && own.value.as_deref().is_none_or(|value| value == best);
+
+        let responders = copies.closest.iter().filter(|copy| copy.failure.is_none()).map(|copy| copy.peer);
+        let expected = self.expected_holders(Subject::new(RecordKind::Value, &query.key), responders.collect());
+        (has_it && expected.contains(&self.session.peer)).then_some(expected)
     }
-    let responders = || copies.closest.iter().filter(|copy| copy.failure.is_none());
-    let subject = Subject::new(RecordKind::Value, &query.key);
-    let expected = state.expected_holders(subject, responders().map(|copy| copy.peer).collect());
-    let displaced = responders().find(|copy| !copy.has_record && !expected.contains(&copy.peer))?;
-    expected.contains(&state.session.peer).then_some(displaced.peer)
 }
 
-/// Appends the peers that hold nothing, and those that did not respond.
-fn append_peers_without_copy(text: &mut Message, query: &Query, copies: &CopyReport, displaced: Option<PeerId>) {
+/// Appends the peers that hold nothing, and those that did not respond. A peer that is not among the `expected` holders
+/// needs no copy, because this node has taken its place.
+fn append_peers_without_copy(text: &mut Message, query: &Query, copies: &CopyReport, expected: Option<&[PeerId]>) {
+    let mut empty = copies.closest.iter().filter(|copy| !copy.has_record && copy.failure.is_none());
+    let displaced =
+        expected.and_then(|expected| empty.find(|copy| !expected.contains(&copy.peer))).map(|copy| copy.peer);
     let started_later = |peer: &PeerId| query.truth.as_ref().is_some_and(|truth| truth.late_joiners.contains(peer));
     let (newcomers, others): (Vec<PeerId>, Vec<PeerId>) = copies
         .closest
@@ -199,7 +208,7 @@ fn append_peers_without_copy(text: &mut Message, query: &Query, copies: &CopyRep
         }
     }
     if let Some(peer) = displaced {
-        *text += Message::from("; ") + peer + " has no copy, but this node is closer and has the value";
+        *text += Message::from("; ") + peer + " is farther, and needs no copy";
     }
     append_group(text, &newcomers, "joined after the record was stored", "joined after the record was stored");
 

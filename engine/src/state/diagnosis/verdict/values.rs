@@ -54,12 +54,15 @@ pub(super) fn get_verdict(query: &Query, state: &State) -> Verdict {
         let cause = format!("the quorum requires {} matching values (got {holder_count})", query.quorum_size);
         text += Message::from(", but ") + Message::from(cause).into_cause();
     }
-    if has_other_values {
+    let criterion = query.choose_value().and_then(|choice| choice.criterion);
+    if query.differs_only_here() && criterion == Some(Criterion::Version) && query.unchecked.is_empty() {
+        text += Message::from(". This node's copy was older: ") + format_other_values(query, value);
+    } else if has_other_values {
         let is_signed = SignedValue::decode(&query.key, value).is_some();
         let label = if is_signed { "Also found" } else { "Peers disagree; also found" };
         text += format!(". {label}: ");
         text += format_other_values(query, value);
-        if let Some(reason) = query.choose_value().and_then(|choice| explain_choice(query, choice.criterion?)) {
+        if let Some(reason) = criterion.and_then(|criterion| explain_choice(query, criterion)) {
             let _ = write!(text, ". {reason}");
         }
         if !query.unchecked.is_empty() {

@@ -48,7 +48,7 @@ async fn closest_publisher_counts_among_the_holders() {
     }
     assert_hides(&queries(&network, publisher), "only 1 of");
     let results = list(&network.members[publisher].live(), &Listing::Queries);
-    assert_shows(&results, "but this node is closer and has the value");
+    assert_shows(&results, "this node is one of the closest, and has it");
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 1)]
