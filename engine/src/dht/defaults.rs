@@ -9,6 +9,9 @@ pub const LISTEN_TIMEOUT: Duration = Duration::from_secs(2);
 /// How long a server must stay connected before it gets values. A script that runs one command is gone by then.
 pub const GREETING_DELAY: Duration = Duration::from_secs(3);
 
+/// Up to this many servers, a screen can show each of them, and a node can keep asking all.
+pub const MAX_SMALL_NETWORK: usize = 16;
+
 /// A peer's response to a watch stands for this long, unless the peer repeats it.
 pub const WATCH_TIMEOUT: Duration = Duration::from_secs(4);
 /// The range from which each node draws its interval between mDNS queries. Any response restarts the timers of all

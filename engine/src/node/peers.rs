@@ -111,6 +111,8 @@ pub(super) struct ClosedConnection<'a> {
     pub(super) cause: Option<&'a ConnectionError>,
     /// Whether the peer has no other connection.
     pub(super) was_last: bool,
+    /// Whether the watch of a key was asking the peer, so that the connection cannot have been idle.
+    pub(super) was_asked: bool,
 }
 
 impl Peers {
@@ -224,11 +226,17 @@ impl Peers {
         }
         let idle_timeout = ctx.config.policy.idle_timeout;
         let failure = local_reason.unwrap_or_else(|| reason::from_close_cause(connection.cause, Some(idle_timeout)));
-        self.on_peer_disconnected(ctx, routing, connection.peer, failure.clone());
+        self.on_peer_disconnected(ctx, routing, connection, failure.clone());
         Some(failure)
     }
 
-    fn on_peer_disconnected(&mut self, ctx: &mut Context, routing: &mut Routing, peer: PeerId, failure: Failure) {
+    fn on_peer_disconnected(
+        &mut self,
+        ctx: &mut Context,
+        routing: &mut Routing,
+        &ClosedConnection { peer, was_asked, .. }: &ClosedConnection<'_>,
+        failure: Failure,
+    ) {
         self.pending_dials.finish_connected(ctx, routing, peer);
         let connected = self.connected.remove(&peer);
         self.ipfs_nodes.excluded.remove(&peer);
@@ -249,7 +257,8 @@ impl Peers {
             } else if was_kept {
                 self.redial_kept_peer(ctx, peer, &connected, &failure);
             } else {
-                self.schedule_redial_after_disconnect(ctx, peer, &connected, &failure);
+                let is_needed = was_asked && connected.forgotten_addresses.is_none();
+                self.schedule_redial_after_disconnect(ctx, peer, &connected, &failure, is_needed);
             }
         }
 

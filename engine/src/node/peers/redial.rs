@@ -546,7 +546,7 @@ impl Peers {
         failure: &Failure,
     ) {
         if *failure != Failure::ClosedThere || connected.connected_at.elapsed() < MIN_IDLE_TIMEOUT {
-            self.schedule_redial_after_disconnect(ctx, peer, connected, failure);
+            self.schedule_redial_after_disconnect(ctx, peer, connected, failure, false);
             return;
         }
 
@@ -565,15 +565,16 @@ impl Peers {
     }
 
     /// Schedules a dial to see whether a peer is still up after its last connection has closed. Nothing is scheduled
-    /// if this node closed the connection as idle.
+    /// if this node closed the connection as idle. A peer that `is_needed` is treated like one in the routing table.
     pub(super) fn schedule_redial_after_disconnect(
         &mut self,
         ctx: &mut Context,
         peer: PeerId,
         connected: &ConnectedPeer,
         failure: &Failure,
+        is_needed: bool,
     ) {
-        let is_in_table = ctx.config.policy.recovers_connections && table::contains(ctx, &peer);
+        let is_in_table = ctx.config.policy.recovers_connections && (is_needed || table::contains(ctx, &peer));
         let is_routine = *failure == Failure::ClosedThere && table::len(ctx) > MAX_SMALL_TABLE;
         let is_watched = self.is_wanted(ctx, peer) || (is_in_table && !is_routine);
         if !is_watched {

@@ -8,7 +8,7 @@ use std::{
 };
 
 use crate::{
-    dht::{Key, MAX_SHOWN, PeerId, Stamp, WATCH_TIMEOUT},
+    dht::{Key, MAX_SHOWN, MAX_SMALL_NETWORK, PeerId, Stamp, WATCH_TIMEOUT},
     event::Event,
     node::{
         context::Context,
@@ -20,7 +20,6 @@ use crate::{
 
 const WATCH_DURATION: Duration = Duration::from_secs(10 * 60);
 const ROUND_INTERVAL: Duration = Duration::from_secs(2);
-const MAX_SERVERS: usize = 16;
 /// Every request repeats the key.
 const MAX_KEY_SIZE: usize = MAX_SHOWN;
 
@@ -82,6 +81,10 @@ impl KeyWatch {
         }
     }
 
+    pub(super) fn has_standing_response(&self, peer: &PeerId) -> bool {
+        self.rounds.as_ref().is_some_and(|rounds| rounds.reported.contains_key(peer))
+    }
+
     /// Returns when to call [`Self::poll`] again.
     pub(super) fn next_due(&self) -> Option<Instant> {
         let rounds = self.rounds.as_ref()?;
@@ -92,7 +95,7 @@ impl KeyWatch {
     pub(super) fn poll(&mut self, ctx: &mut Context, upkeep: &Upkeep, now: Instant) {
         self.wanted.take_if(|(_, end)| now >= *end);
         let servers = || upkeep.servers_with_versions();
-        let wanted = self.wanted.as_ref().filter(|_| !ctx.is_paused() && servers().nth(MAX_SERVERS).is_none());
+        let wanted = self.wanted.as_ref().filter(|_| !ctx.is_paused() && servers().nth(MAX_SMALL_NETWORK).is_none());
         let key = wanted.map(|(key, _)| key);
         if self.rounds.take_if(|rounds| Some(&rounds.key) != key).is_some() {
             ctx.emit(Event::WatchEnded);

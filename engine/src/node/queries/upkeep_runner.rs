@@ -279,6 +279,10 @@ impl Queries {
         }
     }
 
+    pub(in crate::node) fn is_watching_key_on(&self, peer: &PeerId) -> bool {
+        self.upkeep.as_ref().is_some_and(|runner| runner.key_watch.has_standing_response(peer))
+    }
+
     pub(in crate::node) fn run_watch(&mut self, ctx: &mut Context) {
         if let Some(runner) = &mut self.upkeep {
             runner.key_watch.poll(ctx, &runner.upkeep, Instant::now());
