@@ -23,7 +23,7 @@ use kadscope::{
 use kadscope_engine::{
     dht::{
         Bucket, Direction, Entry, Key, Kind, NodeEvent, Outcome, PeerId, Phase, Position, QueryId, RpcKind,
-        SessionInfo, Timestamp, Via,
+        SessionInfo, Stamp, Timestamp, Version, Via,
     },
     event::{CrawlPlan, Event, NodeIndex, RecordKind, VisitedPeer, Warning},
     state::{
@@ -31,7 +31,7 @@ use kadscope_engine::{
         demo::{DemoNode, LifecycleState},
         resolve_peer_name,
     },
-    testing::{outbound_rpc, query_started},
+    testing::{inbound_rpc, outbound_rpc, query_started},
 };
 use ratatui::{Terminal, backend::TestBackend};
 
@@ -230,6 +230,38 @@ fn named_peers(criterion: &mut Criterion) {
     group.finish();
 }
 
+/// Measures the chart of eight nodes, after a few requests and after many.
+fn chart(criterion: &mut Criterion) {
+    let mut group = frame_group(criterion, 50);
+    for request_count in [21, 10_000] {
+        let peers: Vec<PeerId> = std::iter::repeat_with(PeerId::random).take(7).collect();
+        let mut fixture = Fixture::new(SessionInfo::new(PeerId::random()));
+        fixture.discover(peers.iter().copied());
+        let key = Key::new("color");
+        fixture.apply(Event::WatchStarted { key: key.clone() });
+        for (number, peer) in (0..request_count).zip(peers.iter().copied().cycle()) {
+            let query = QueryId(number);
+            fixture.start_query(query, Kind::Put, key.clone(), peers.clone());
+            for phase in [Phase::Asked { after_dial: false }, Phase::Answered { closer: Vec::new(), unroutable: 0 }] {
+                fixture.apply(NodeEvent::Rpc(outbound_rpc(Some(query), RpcKind::PutValue, peer, phase)));
+            }
+            fixture.apply(NodeEvent::QueryFinished {
+                query,
+                asked: 1,
+                answered: 1,
+                failed: 0,
+                outcome: Outcome::default(),
+            });
+            fixture.apply(NodeEvent::Rpc(inbound_rpc(RpcKind::GetValue, peer, key.clone())));
+            let stamp = Some(Stamp::new(Version(number + 1), &number.to_be_bytes()));
+            fixture.apply(Event::WatchResponse { peer, stamp });
+        }
+        let name = format!("chart of 8 nodes, {request_count} requests");
+        group.bench_function(name, |bencher| bencher.iter(|| fixture.draw(&Ui::default())));
+    }
+    group.finish();
+}
+
 /// Measures the maps, a lookup and the list of nodes in a large demo network.
 fn demo_network(criterion: &mut Criterion) {
     let mut group = frame_group(criterion, 50);
@@ -397,5 +429,5 @@ fn connected(peer: PeerId) -> Event {
     Event::Node(NodeEvent::Connected { peer, direction: Direction::Out, address })
 }
 
-criterion_group!(benches, peer_list, named_peers, demo_network, crawl, longest_lock, long_texts, freezing);
+criterion_group!(benches, peer_list, named_peers, chart, demo_network, crawl, longest_lock, long_texts, freezing);
 criterion_main!(benches);

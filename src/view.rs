@@ -64,7 +64,7 @@ pub use export::{
 pub use pages::help::{KEY_GROUPS, MOUSE_ACTIONS};
 pub use scene::Scene;
 pub use theme::{Charset, Colors, Theme, Themes};
-pub use widgets::canvas::FrameInfo;
+pub use widgets::canvas::{FrameInfo, QueriesFigure};
 pub(crate) use widgets::text::width as display_width;
 
 use ratatui::{

@@ -15,6 +15,7 @@ mod name_index;
 mod names;
 pub mod notices;
 pub mod peers;
+pub mod previews;
 pub mod queries;
 pub mod records;
 pub mod requests;
@@ -49,8 +50,9 @@ use kadscope_tap::internal::push_bounded;
 use peers::{
     addresses::AddressLog, changes::RoutingChangeLog, reports::PeerReports, tables::RemoteTables, turnover::TurnoverLog,
 };
+use previews::Previews;
 use queries::{lookup::RuleSet, typed_keys::TypedKeys};
-use records::{copies::CopyHistory, holders::Sightings, key_watch::KeyWatch, previews::Previews};
+use records::{copies::CopyHistory, holders::Sightings, key_watch::KeyWatch};
 
 /// A hash map with a fast hasher, for maps that are accessed on every event.
 type HashMap<K, V> = std::collections::HashMap<K, V, foldhash::fast::RandomState>;

@@ -10,7 +10,7 @@ use crate::script::guess::Guess;
 use crate::ui::{Spotlight, Ui};
 use hidden::Hidden;
 use kadscope_engine::{
-    dht::{Key, PeerId, Timestamp},
+    dht::{Key, MAX_SMALL_NETWORK, PeerId, Timestamp},
     event::RecordKind,
     format::format_ago,
     state::{
@@ -21,7 +21,6 @@ use kadscope_engine::{
     time_of_day,
 };
 
-pub(super) const MAX_SMALL_NETWORK: usize = 16;
 const NODES_PER_STEP: usize = 4;
 /// An older time of day could be taken for today's.
 const MAX_AGE_FOR_CLOCK: Duration = Duration::from_secs(12 * 60 * 60);

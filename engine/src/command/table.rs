@@ -279,7 +279,7 @@ pub const COMMANDS: &[CommandSpec] = &[
     .aliases(&["screenshot"])
     .options(&[
         OptionSpec { name: "--light", about: "dark text on a light background, as in light themes" },
-        OptionSpec { name: "--picture", about: "only the lookup diagram or the tree" },
+        OptionSpec { name: "--picture", about: "only the lookup diagram, the chart or the tree" },
     ])
     .effect(Effect::Captures),
     command("jump", Group::Script, Needs::Playback, "go to a time or a percentage position in a recording", |args| {

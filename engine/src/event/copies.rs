@@ -90,7 +90,7 @@ impl PeerCopy {
     }
 
     /// Returns the number of providers that the peer returned, including those that were not stored.
-    fn provider_count(&self) -> usize {
+    pub fn provider_count(&self) -> usize {
         self.providers.len().saturating_add(self.more_providers)
     }
 }

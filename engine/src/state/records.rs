@@ -8,7 +8,6 @@
 pub mod copies;
 pub mod holders;
 pub mod key_watch;
-pub mod previews;
 mod schedule;
 pub(super) mod unsent;
 

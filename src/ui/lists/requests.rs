@@ -15,7 +15,7 @@ use kadscope_engine::{
 };
 
 /// A request that is still open after this time will get no result, because its query has ended.
-const MAX_WAIT: Duration = Duration::from_secs(60);
+pub(crate) const MAX_WAIT: Duration = Duration::from_secs(60);
 
 /// What the Requests pane lists.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default, VariantArray)]

@@ -14,7 +14,7 @@ use crate::{
         Scene,
         widgets::{
             areas::PaneAreas,
-            canvas::{Canvas, padded, to_u16},
+            canvas::{Canvas, QueriesFigure, padded, to_u16},
             frame::{self, Emphasis, Legend},
             line::{self, part},
             list::Overflow,
@@ -44,12 +44,13 @@ impl Overlay {
     /// Places the overlay in the column beside the pane that it explains. Returns `None` if the overlay is closed.
     pub(crate) fn beside_pane(scene: &Scene, panes: &PaneAreas, console: Rect) -> Option<Self> {
         let topic = scene.ui.explained_topic()?;
-        let left = panes.peers.union(panes.records);
-        let right = panes.queries.union(panes.requests);
+        let previews = panes.records.union(panes.requests);
+        let left = panes.peers.union(previews);
+        let right = panes.queries;
         let (column, background) = match topic {
-            Topic::Pane(Pane::Peers) => (right, vec![panes.buckets, panes.records, right, console]),
-            Topic::Pane(Pane::Buckets) => (right, vec![panes.peers, panes.records, right, console]),
-            _ => (left, vec![left, panes.requests, console]),
+            Topic::Pane(Pane::Peers) => (right, vec![panes.buckets, previews, right, console]),
+            Topic::Pane(Pane::Buckets) => (right, vec![panes.peers, previews, right, console]),
+            _ => (left, vec![left, console]),
         };
         // In a short window, the console is in the same column, and the overlay may need its rows.
         let shares_column = console.x == column.x && console.right() <= column.right();
@@ -95,10 +96,12 @@ impl Overlay {
     }
 
     pub(crate) fn draw(mut self, canvas: &mut Canvas, scene: &Scene) {
-        // Whether the tree has replaced the lookup is known only after the pane has been drawn.
+        // Whether the tree or the chart has replaced the lookup is known only after the pane has been drawn.
         let is_about_queries = matches!(scene.ui.explained_topic(), Some(Topic::Screen | Topic::Pane(Pane::Queries)));
-        if is_about_queries && canvas.drawn.has_replaced_lookup {
-            self.explanation = texts::key_map(scene);
+        match canvas.drawn.queries_figure {
+            QueriesFigure::Tree if is_about_queries => self.explanation = texts::key_map(scene),
+            QueriesFigure::Chart if is_about_queries => self.explanation = texts::chart(),
+            _ => {}
         }
 
         let mut glyphs = Legend::default();

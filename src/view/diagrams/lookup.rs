@@ -50,6 +50,7 @@ use rows::{Importance, Rows};
 
 pub(crate) use diagram::Diagram;
 pub(crate) use narration::tour_caption;
+pub(crate) use records::is_outdated;
 pub(super) use records::record_statuses;
 pub(super) use rows::highlighted_path;
 pub(crate) use status::describe_problem;

@@ -29,12 +29,15 @@ mod copies;
 mod current;
 mod key;
 mod layout;
+mod leaves;
 mod mark;
 mod table;
 mod tree;
 
 pub(crate) use current::CurrentMap;
 pub(crate) use key::KeyMap;
+pub(crate) use layout::leaves::Spacing;
+pub(crate) use leaves::{Leaves, leaf_name};
 pub(crate) use table::{draw_empty_table, draw_own_table, draw_remote_table};
 
 use ratatui::{
@@ -139,7 +142,10 @@ fn least_height(canvas: &Canvas, area: Rect, tree: &Tree) -> u16 {
 
 fn arrange_and_draw(canvas: &mut Canvas, area: Rect, scene: &Scene, tree: &Tree, least_height: u16) -> Legend {
     let room = layout::Room { size: area.as_size(), least_height };
-    let drawing = layout::arrange(tree, room, scene.theme);
+    draw_pieces(canvas, area, layout::arrange(tree, room, scene.theme))
+}
+
+fn draw_pieces(canvas: &mut Canvas, area: Rect, drawing: layout::Drawing) -> Legend {
     for piece in &drawing.pieces {
         let spans: Vec<Span> =
             piece.line.iter().map(|span| Span::styled(&*span.content, piece.line.style.patch(span.style))).collect();

@@ -15,10 +15,10 @@ use crate::{
             map::{self, CurrentMap},
         },
         draw,
-        panes::queries::idle::LessonFigure,
+        panes::queries::{chart::Chart, idle::LessonFigure},
         widgets::{
             ascii,
-            canvas::{Canvas, render, split_top, to_u16, visible_cells},
+            canvas::{Canvas, QueriesFigure, render, split_top, to_u16, visible_cells},
             frame::Legend,
             layout::Layout,
             text,
@@ -55,9 +55,9 @@ pub fn capture(scene: &Scene, drawing: ScreenFormat, width: u16, height: u16) ->
 /// Renders the diagram that a screen of this size shows.
 fn render_figure(scene: &Scene, width: u16, height: u16) -> Buffer {
     let Scene { state, ui, .. } = *scene;
-    let mut has_replaced_lookup = false;
-    render(width, height, |frame| has_replaced_lookup = draw(frame, scene).has_replaced_lookup);
-    let outdated_query = if has_replaced_lookup { ui.followed_query(state) } else { None };
+    let mut shown = QueriesFigure::default();
+    render(width, height, |frame| shown = draw(frame, scene).queries_figure);
+    let outdated_query = ui.followed_query(state).filter(|_| shown == QueriesFigure::Tree);
     let shows_map = ui.top_page().is_none() && ui.pane() == Pane::Nodes && ui.nodes_view() == NodesView::Map;
 
     let mut buffer = render_cropped(Size::new(width, FIGURE_HEIGHT), |canvas, area| {
@@ -67,6 +67,8 @@ fn render_figure(scene: &Scene, width: u16, height: u16) -> Buffer {
             map::draw_network(canvas, compact_area, scene)
         } else if let Some(lesson_figure) = LessonFigure::new(scene, compact_area) {
             lesson_figure.draw(canvas, compact_area, scene)
+        } else if let Some(chart) = Chart::new(canvas, figure, scene).filter(|_| shown == QueriesFigure::Chart) {
+            chart.draw(canvas, figure)
         } else if let Some(tree) = outdated_query.and_then(|query| CurrentMap::fit(scene, query, compact_area)) {
             tree.draw(canvas, compact_area, scene)
         } else {

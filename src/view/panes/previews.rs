@@ -3,7 +3,7 @@
 
 use ratatui::{layout::Rect, text::Line};
 
-use super::{buckets, peers, queries, records};
+use super::{buckets, peers, records};
 use crate::{
     ui::{
         ClickTarget, Pane, View,
@@ -11,15 +11,14 @@ use crate::{
     },
     view::{
         Scene,
-        diagrams::lookup,
         widgets::{
             areas::{PaneAreas, TABLE_OVERHEAD},
             canvas::{Canvas, padded, to_u16},
             columns::{Column, Columns, KeyText},
             frame,
             line::part,
-            names::{self, Label},
-            request_status::{self, PeerNames},
+            names::Label,
+            request_status::{self, Listing},
             text,
         },
     },
@@ -28,16 +27,8 @@ use kadscope_engine::{dht::TAIL, state::records::RecordEntry};
 
 /// The main panes reserve rows for a multiple of this many peers, so that their borders rarely move as peers join.
 const PEERS_PER_STEP: usize = 4;
-/// The rows that the Queries pane needs besides the lookup: its frame, its lists, and the divider below the lists.
-const QUERIES_OVERHEAD: u16 = 9;
-/// The minimum height of the Queries pane above a preview. Even if lookups are short, the pane needs room for the map,
-/// or for the details of a peer or a bucket.
-const MIN_QUERIES_HEIGHT: u16 = 26;
-/// The maximum width of the table of requests, not counting claimed names. In a wider table, each request's time would
-/// be too far from its result.
-const MAX_REQUESTS_WIDTH: u16 = 84;
 
-/// Shrinks the main panes to the heights that a network of this size needs, and gives the freed rows to the previews.
+/// Shrinks the panes of the left column to the heights that a network of this size needs, and gives the freed rows to the previews.
 pub(super) fn make_room(areas: PaneAreas, scene: &Scene, window: Rect, needs_address: bool) -> PaneAreas {
     let Scene { state, demo, .. } = *scene;
     if scene.hides.previews || demo.is_starting() {
@@ -48,16 +39,13 @@ pub(super) fn make_room(areas: PaneAreas, scene: &Scene, window: Rect, needs_add
     let lasting_peers =
         state.peers.filter_candidates().take(areas.queries.height.into()).filter(|peer| !peer.is_temporary());
     let peer_count = demo.nodes.len().saturating_sub(1).max(lasting_peers.count());
-    let node_count = (peer_count + 1).next_multiple_of(PEERS_PER_STEP);
     let width = areas.peers.width;
     let peers_heights = peers::height(scene, to_u16(peer_count), width)
         ..=peers::height(scene, to_u16(reserved_rows(peer_count, window)), width);
-    let without_map = lookup::full_height(node_count).saturating_add(QUERIES_OVERHEAD);
-    let queries_height = queries::height_with_map(scene, areas.queries, window).unwrap_or(without_map);
     let address_height = if needs_address { peers::address_height(scene, width) } else { 0 };
     areas
         .with_records(peers_heights, address_height, buckets::heights(scene, width), to_u16(state.records.len()))
-        .with_requests(queries_height.max(MIN_QUERIES_HEIGHT))
+        .with_requests()
 }
 
 /// Returns the number of peers that the Peers pane should have room for, including peers that may join later.
@@ -78,7 +66,7 @@ pub(super) fn draw(canvas: &mut Canvas, areas: &PaneAreas, scene: &Scene) {
         draw_records(canvas, areas.records, scene);
     }
     if !areas.requests.is_empty() {
-        draw_requests(canvas, areas.requests, &scene.with_ids());
+        draw_requests(canvas, areas.requests, scene);
     }
 }
 
@@ -127,9 +115,8 @@ fn draw_requests(canvas: &mut Canvas, area: Rect, scene: &Scene) {
         return;
     }
 
-    let max_width = MAX_REQUESTS_WIDTH + to_u16(names::claims_width(scene));
-    let table = padded(Rect { width: inside.width.min(max_width), ..inside });
-    draw_table(canvas, table, scene, &request_status::columns(scene, PeerNames::Shown), &rows);
+    let table = padded(inside);
+    draw_table(canvas, table, scene, &request_status::columns(scene, Listing::Preview), &rows);
     canvas.dim(table, scene.theme);
 }
 

@@ -1,5 +1,7 @@
-//! The Queries pane: the list of queries and incoming requests, and below it one lookup, the map, or both.
+//! The Queries pane: the list of queries and incoming requests, and below it one lookup, the map, or both. A small
+//! real network has the chart instead.
 
+pub(crate) mod chart;
 mod compact;
 mod copies;
 mod hops;
@@ -12,22 +14,20 @@ mod outdated;
 mod rows;
 mod table;
 
-pub(super) use lookup_map::height_with_map;
-
 use ratatui::{
     layout::{Margin, Rect},
     style::Style,
     text::{Line, Span},
 };
 
-use self::{idle::LessonFigure, list_heights::ListHeights, rows::VisibleQueries};
+use self::{chart::Chart, idle::LessonFigure, list_heights::ListHeights, rows::VisibleQueries};
 use crate::{
-    ui::{ClickTarget, LookupView, Pane},
+    ui::{ClickTarget, LookupView, Pane, View},
     view::{
         Scene,
         diagrams::lookup,
         widgets::{
-            canvas::{Canvas, padded, split_left, split_top},
+            canvas::{Canvas, QueriesFigure, padded, split_left, split_top, to_u16},
             detail::Detail,
             frame::{self, Legend},
             line::{self, Part, part},
@@ -51,7 +51,11 @@ const MAX_KEY_WIDTH: usize = 24;
 
 /// Draws the pane. A `detail` about the selection in another pane takes the place of the lookup.
 pub(crate) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene, detail: Option<Detail>) {
-    let title = title(scene, area.inner(Margin::new(1, 1)), detail.is_some());
+    let inside = area.inner(Margin::new(1, 1));
+    // Only the title of a pane without a query differs.
+    let has_chart =
+        scene.ui.followed_query(scene.state).is_none() && Chart::new(canvas, padded(inside), scene).is_some();
+    let title = title(scene, inside, detail.is_some(), has_chart);
     let inside = frame::draw(canvas, area, scene, Pane::Queries, title);
     let (legend, overflow) = match detail {
         Some(detail) => {
@@ -66,9 +70,23 @@ pub(crate) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene, detail: Optio
         None => draw_contents(canvas, inside, scene),
     };
     frame::draw_legend(canvas, area, scene, &legend, overflow);
+    if canvas.drawn.queries_figure == QueriesFigure::Chart && scene.ui.followed_query(scene.state).is_some() {
+        draw_lookup_hint(canvas, area, scene);
+    }
 }
 
-fn title(scene: &Scene, inside: Rect, has_detail: bool) -> Vec<Part> {
+fn draw_lookup_hint(canvas: &mut Canvas, area: Rect, scene: &Scene) {
+    let key = format!("F{} ", View::Pane(Pane::Queries).function_key());
+    let hint = Line::from(vec![
+        Span::styled(key, scene.theme.strong_accent),
+        Span::styled("one lookup in detail", scene.theme.quiet),
+    ]);
+    if frame::is_framed(canvas, area) && !scene.hides.controls {
+        frame::print_on_border(canvas, area, area.right() - to_u16(hint.width()) - 4, area.bottom() - 1, hint.spans);
+    }
+}
+
+fn title(scene: &Scene, inside: Rect, has_detail: bool, has_chart: bool) -> Vec<Part> {
     let Scene { state, theme, .. } = *scene;
     let mut title = vec![part(0, "Queries", theme.strong)];
     if !has_detail {
@@ -80,7 +98,7 @@ fn title(scene: &Scene, inside: Rect, has_detail: bool) -> Vec<Part> {
             figure
                 .as_ref()
                 .map(LessonFigure::title)
-                .or_else(|| view_name(scene))
+                .or_else(|| view_name(scene, has_chart))
                 .map(|name| part(1, name, Style::new())),
         );
         if figure.is_some() {
@@ -107,9 +125,10 @@ fn title(scene: &Scene, inside: Rect, has_detail: bool) -> Vec<Part> {
 
 /// Returns the name of the current view for the pane's title, such as `table` or `timeline`. The default view, the
 /// diagram of a lookup, has no name.
-fn view_name(scene: &Scene) -> Option<&'static str> {
+fn view_name(scene: &Scene, has_chart: bool) -> Option<&'static str> {
     match (scene.ui.lookup_view(), scene.ui.followed_query(scene.state)) {
         _ if shows_table(scene) => Some("table"),
+        (_, None) if has_chart => None,
         (_, None) => (idle::has_map(scene) || scene.state.is_alone()).then_some(idle::OWN_TREE_TITLE),
         (LookupView::Timeline, Some(_)) => Some("timeline"),
         (_, Some(_)) => None,
@@ -132,6 +151,10 @@ pub(crate) fn draw_contents(canvas: &mut Canvas, area: Rect, scene: &Scene) -> (
     }
     if let Some(figure) = LessonFigure::new(scene, padded(area)) {
         return (figure.draw(canvas, padded(area), scene), Overflow::default());
+    }
+
+    if let Some(chart) = Chart::new(canvas, padded(area), scene) {
+        return (chart.draw(canvas, padded(area)), Overflow::default());
     }
 
     let followed = ui.followed_query(state).filter(|query| ui.is_query_listed(query, state, scene.demo));
@@ -217,7 +240,7 @@ fn draw_list(
     for (line_index, (row, query)) in (0..).zip(visible.rows()) {
         let (row_area, below) = split_top(rest, 1);
         let is_followed = followed.is_some_and(|followed| followed.id == query.id);
-        let is_drawn = is_followed && !canvas.drawn.has_replaced_lookup;
+        let is_drawn = is_followed && canvas.drawn.queries_figure == QueriesFigure::Lookup;
         let text_area = padded(row_area);
         canvas.render_widget(list_row(scene, query, is_drawn, name_width, text_area.width.into()), text_area);
         canvas.add_click_target(row_area, ClickTarget::Row(Pane::Queries, row, Some(line_index)));

@@ -24,7 +24,7 @@ use crate::{
             line::{Part, part},
             page_writer::PageWriter,
             prose::Prose,
-            request_status::{self, PeerNames},
+            request_status::{self, Listing},
             text,
         },
     },
@@ -147,7 +147,7 @@ fn draw_list(canvas: &mut Canvas, area: Rect, scene: &Scene, traffic: Option<Par
 
     let mut window = frame::visible_rows(scene, Pane::Requests, inside, rows);
     window.overflow.hidden = Some(row_count - window.rows.len());
-    request_status::columns(scene, PeerNames::Shown).draw(canvas, inside, scene, Pane::Requests, window.rows);
+    request_status::columns(scene, Listing::Pane).draw(canvas, inside, scene, Pane::Requests, window.rows);
     let legend = Legend::default().with("←", theme.accent, "in").with("→", theme.good, "out").drawn_in(canvas, inside);
     frame::draw_legend(canvas, area, scene, &legend, window.overflow);
 }
@@ -177,7 +177,7 @@ pub(crate) fn write_node_requests(page: &mut PageWriter, scene: &Scene) {
         let outgoing = log.total(Direction::Out, kind);
         page.field(kind.word(), &format!("{incoming} in, {outgoing} sent"));
     }
-    let columns = request_status::columns(scene, PeerNames::Shown);
+    let columns = request_status::columns(scene, Listing::Pane);
     for request in log.newest_first().take(MAX_LISTED_REQUESTS) {
         page.line(columns.line(to_u16(page.width), &ListedRequest::In(request)));
     }

@@ -30,7 +30,7 @@ const MIN_RECORDS_HEIGHT: u16 = TABLE_OVERHEAD + 1;
 /// The Peers pane gets rows for this node's address only if the preview of the records is empty, or keeps room for
 /// this many.
 const MIN_RECORDS_BESIDE_ADDRESS: u16 = 4;
-const MIN_REQUESTS_HEIGHT: u16 = TABLE_OVERHEAD + 6;
+const MIN_SHARED_PREVIEW_HEIGHT: u16 = TABLE_OVERHEAD + 4;
 /// In a window shorter than this, a script's card gets the rows of the footer and the rows that are usually reserved
 /// for notices.
 const MIN_HEIGHT_FOR_CARD_AND_FOOTER: u16 = 30;
@@ -62,7 +62,7 @@ pub(crate) struct Areas {
     pub(crate) footer: Rect,
 }
 
-/// The areas of the three main panes, and of the previews of the Records and Requests panes below them.
+/// The areas of the three main panes, and of the previews of the Records and Requests panes in the left column.
 ///
 /// A preview gets only rows that the main panes do not need, so its area is often empty.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -205,14 +205,14 @@ impl PaneAreas {
         let min_peers_height = (TABLE_OVERHEAD + peer_rows.min(MIN_VISIBLE_PEERS)).min(body.height / 2);
         let peers_height = body.height.saturating_sub(table_height).max(min_peers_height);
         let (peers, buckets) = split_top(left, peers_height);
-        Self { peers, buckets, queries, records: below(left), requests: below(queries) }
+        Self { peers, buckets, queries, records: below(left), requests: below(left) }
     }
 
     /// Puts the Peers pane and the routing table side by side in the left column of a wide, short window.
     pub(crate) fn columns(areas: &Areas) -> Self {
         let Areas { side, body, .. } = *areas;
         let (peers, buckets) = split_left(side, side.width.saturating_sub(MIN_LIST_WIDTH).min(side.width / 2));
-        Self { peers, buckets, queries: body, records: below(side), requests: below(body) }
+        Self { peers, buckets, queries: body, records: below(side), requests: below(side) }
     }
 
     /// Adds the preview of the records below the Peers pane and the routing table, if there is room for all three.
@@ -251,11 +251,11 @@ impl PaneAreas {
         self
     }
 
-    /// Shrinks the Queries pane to `queries_height`, and puts the preview of the requests below it. Does nothing if
-    /// that would leave too few rows for the preview.
-    pub(crate) fn with_requests(mut self, queries_height: u16) -> Self {
-        if self.queries.height.saturating_sub(queries_height) >= MIN_REQUESTS_HEIGHT {
-            (self.queries, self.requests) = split_top(self.queries, queries_height);
+    /// Gives most of a tall preview of the records to that of the requests.
+    pub(crate) fn with_requests(mut self) -> Self {
+        if self.records.height >= 2 * MIN_SHARED_PREVIEW_HEIGHT {
+            let records_height = (self.records.height / 3).max(MIN_SHARED_PREVIEW_HEIGHT);
+            (self.records, self.requests) = split_top(self.records, records_height);
         }
         self
     }

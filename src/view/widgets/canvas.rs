@@ -29,8 +29,17 @@ pub struct FrameInfo {
     pub is_animated: bool,
     /// Whether the window is so small that the panes are tabs.
     pub has_tabs: bool,
-    /// Whether the Queries pane shows the tree of a key in place of its lookup.
-    pub has_replaced_lookup: bool,
+    pub queries_figure: QueriesFigure,
+}
+
+/// What stands for the followed query in the Queries pane.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
+pub enum QueriesFigure {
+    #[default]
+    Lookup,
+    /// The tree of its key, because the lookup is outdated.
+    Tree,
+    Chart,
 }
 
 impl FrameInfo {

@@ -7,7 +7,7 @@ use ratatui::{
 
 use super::{
     columns::{Column, Columns, KeyText},
-    names::{self, Label},
+    names::{self, Label, NameFirst},
     text,
 };
 use crate::{
@@ -19,21 +19,29 @@ use kadscope_engine::{
     state::requests::{SentRequest, SentStatus},
 };
 
-/// Whether a list of requests has a column for the peer that sent or received each request.
+/// Where a list of requests is shown.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(crate) enum PeerNames {
-    Shown,
-    Hidden,
+pub(crate) enum Listing {
+    Pane,
+    /// The left column, in which keys and results are rather cut than left out.
+    Preview,
+    /// The page of one peer, which needs no column for it.
+    Peer,
 }
 
 const PEER_PREFIX: &str = "peer ";
 
 /// Returns the columns of a list of requests.
-pub(crate) fn columns<'a>(scene: &'a Scene<'a>, peer_names: PeerNames) -> Columns<'a, ListedRequest<'a>> {
+pub(crate) fn columns<'a>(scene: &'a Scene<'a>, listing: Listing) -> Columns<'a, ListedRequest<'a>> {
     let theme = scene.theme;
-    let max_peer_width = TAIL + 1 + names::claims_width(scene);
+    let max_peer_width = TAIL + 1 + if listing == Listing::Preview { 0 } else { names::claims_width(scene) };
+    let (key_width, max_key_width, result_width) = match listing {
+        Listing::Preview => (TAIL, PEER_PREFIX.len() + TAIL, 11),
+        Listing::Pane | Listing::Peer => (PEER_PREFIX.len() + TAIL, 24, 13),
+    };
+    let has_times = listing != Listing::Preview;
     Columns::<ListedRequest>::new()
-        .with(Column::text("when").expendability(4).width(11), move |request, _| {
+        .with(Column::text("when").expendability(4).width(11).only_if(has_times), move |request, _| {
             Line::styled(text::format_ago(request.at(), scene.now), theme.quiet)
         })
         .with(Column::text("direction").title("").width(1), move |request, _| match request {
@@ -41,17 +49,17 @@ pub(crate) fn columns<'a>(scene: &'a Scene<'a>, peer_names: PeerNames) -> Column
             ListedRequest::Out(_) => Line::styled("→", theme.good),
         })
         .with(
-            Column::text("peer").width(TAIL).up_to(max_peer_width).only_if(peer_names == PeerNames::Shown),
-            |request, width| Label::short(scene, request.peer()).fit(width),
+            Column::text("peer").width(TAIL).up_to(max_peer_width).only_if(listing != Listing::Peer),
+            |request, width| NameFirst::new(scene, request.peer(), Label::short(scene, request.peer())).fit(width),
         )
         .with(Column::text("type").expendability(1).width(13).up_to(14), |request, _| request.kind().word())
-        .with(Column::text("key").expendability(3).width(PEER_PREFIX.len() + TAIL).up_to(24), |request, width| {
+        .with(Column::text("key").expendability(3).width(key_width).up_to(max_key_width), |request, width| {
             request.key(scene.state).map(|key| KeyText(format_key(scene, key, width)))
         })
-        .with(Column::text("result").expendability(2).width(13).fill(), |request, width| {
+        .with(Column::text("result").expendability(2).width(result_width).fill(), |request, width| {
             super::line::truncate(result(scene, *request).into(), width)
         })
-        .with(Column::number("response").expendability(5), move |request, _| match request {
+        .with(Column::number("response").expendability(5).only_if(has_times), move |request, _| match request {
             ListedRequest::Out(SentRequest { status: SentStatus::Responded { response_time, .. }, .. }) => {
                 Some(Line::styled(text::format_short_duration(*response_time), theme.quiet))
             }

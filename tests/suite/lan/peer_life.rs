@@ -18,7 +18,7 @@ const DISCOVERY_TIME: Duration = Duration::from_secs(2);
 /// The width of the column that has Peers and Routing table.
 const LIST_WIDTH: usize = 56;
 
-/// Starts the explorer in a window that has room for the tree below the lookup.
+/// Starts the explorer in a window that has room for the chart, or for the tree below the lookup.
 fn start_explorer(lan: &Lan, options: &[&str]) -> Terminal {
     let explorer = Terminal::spawn(lan.kadscope_command(1).args(options), pty_size(55, 200));
     explorer.wait_for("10.99.0.1");
@@ -34,7 +34,11 @@ struct Peer {
 impl Peer {
     fn join(lan: &Lan, host: usize, name: &'static str, explorer: &Terminal) -> Self {
         let process = lan.start(host, &["serve", "--name", name]);
-        explorer.wait_for(&format!("← {name} joined"));
+        // Peers that join in a row share a line.
+        explorer.wait_for_screen(&format!("{name} to join"), |screen| {
+            let mut notices = screen.lines().filter_map(|line| line.rsplit_once('←')?.1.split_once(" joined"));
+            notices.any(|(names, _)| names.contains(name))
+        });
         Self { process, name }
     }
 
@@ -102,10 +106,12 @@ fn start_three_nodes(lan: &Lan) -> (Terminal, Peer, Peer) {
 
 fn get_beside_silent_peer(explorer: &mut Terminal, peer: &Peer) {
     explorer.type_line("get color");
-    peer.wait_for_row(explorer, '∅', "silent");
     peer.wait_for_glyphs(explorer, [Some('∅'); 3]);
     explorer.wait_for("1 connected · 1 silent");
     explorer.wait_for("which did not respond in time");
+    explorer.type_keys(key::F4);
+    peer.wait_for_row(explorer, '∅', "silent");
+    peer.wait_for_glyphs(explorer, [Some('∅'); 3]);
     explorer.assert_hides("◐");
 }
 
@@ -114,13 +120,12 @@ fn panes_agree_on_a_peer_that_joins_freezes_wakes_and_quits() {
     let Some(lan) = create_lan(3) else { return };
     let (mut explorer, bob, carol) = start_three_nodes(&lan);
     explorer.run("put size large", "put size: acknowledged");
-    bob.wait_for_row(&explorer, '■', "stored it");
 
     bob.process.send_signal("STOP");
     get_beside_silent_peer(&mut explorer, &bob);
 
     // Silent is not gone, so the previous query keeps its copy.
-    explorer.type_keys(&format!("{}/size", key::F4));
+    explorer.type_keys("/size");
     bob.wait_for_row(&explorer, '■', "stored it");
     explorer.type_keys(&format!("{}get", key::CTRL_U));
 
@@ -198,6 +203,8 @@ mod slow {
         lan.set_carrier(2, false);
         bob.process.send_signal("KILL");
         get_beside_silent_peer(&mut explorer, &bob);
+        explorer.type_keys(key::ESC);
+        explorer.wait_for("F4 one lookup in detail");
         let last_seen = bob.exported_last_seen(&mut explorer, "silent.json");
 
         explorer.wait_for_screen("bob to be lost", |screen| {
@@ -205,7 +212,7 @@ mod slow {
             screen.contains("← bob became unreachable")
         });
         bob.wait_for_glyphs(&explorer, [Some('×'), None, Some('×')]);
-        bob.wait_for_row(&explorer, '×', "no response");
+        explorer.wait_for("bob: connection closed");
         explorer.assert_hides("silent ");
         let change = bob.exported_last_seen(&mut explorer, "lost.json") - last_seen;
         assert!(change.abs() < 1.0, "the time of the last message has moved by {change} s");

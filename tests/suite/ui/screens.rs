@@ -1,6 +1,7 @@
 //! Whole screens as text snapshots, and rules that hold for every screen at any size.
 
 mod busy_network;
+mod chart;
 mod colors;
 mod consistency;
 mod crawl;
@@ -113,6 +114,7 @@ static FIXTURES: LazyLock<Vec<Fixture>> = LazyLock::new(|| {
         ((80, 24), names::worlds()),
         ((80, 24), networks::worlds()),
         ((80, 24), replays::worlds()),
+        ((120, 30), chart::worlds()),
         ((120, 36), details::worlds()),
         ((120, 36), ids::worlds()),
         ((120, 40), main_screen::worlds()),

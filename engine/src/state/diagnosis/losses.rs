@@ -6,8 +6,8 @@ use std::time::Duration;
 
 use crate::{
     dht::{
-        Change, ChangeCause, Direction, Failure, Multiaddr, PeerId, Phase, QueryId, RoutingChange, Rpc, RpcKind,
-        Timestamp, Via, short_id,
+        Change, ChangeCause, Direction, Failure, MAX_SMALL_NETWORK, Multiaddr, PeerId, Phase, QueryId, RoutingChange,
+        Rpc, RpcKind, Timestamp, Via, short_id,
     },
     state::{
         Lookup, Peer, PeerStatus, State,
@@ -96,12 +96,15 @@ impl State {
         }
     }
 
-    /// A server on the local network has joined even if its bucket is full. Its announcement and its identify message
-    /// arrive in either order.
+    /// A server has joined even if its bucket is full, if it is on the local network or has come to a small one. Its
+    /// announcement and its identify message arrive in either order.
     pub(in crate::state) fn detect_local_join(&mut self, id: PeerId, now: Timestamp) {
         let Some(peer) = self.peers.get(&id).filter(|peer| peer.status == PeerStatus::Connected) else { return };
         let is_new = peer.connected_at.is_some_and(|at| now.since(at) < JOIN_TIME);
-        if is_new && peer.is_server == Some(true) && peer.sources.contains(&Via::Mdns) {
+        let has_come = peer.direction == Some(Direction::In)
+            && now.since(peer.discovered_at) < JOIN_TIME
+            && self.peers.server_count() <= MAX_SMALL_NETWORK;
+        if is_new && peer.is_server == Some(true) && (has_come || peer.sources.contains(&Via::Mdns)) {
             self.report_join(id, now);
         }
     }

@@ -23,8 +23,8 @@ use crate::{
     format::Message,
     format::format_kind,
     state::{
-        Lookup, Peer, Peers, State, crawl::KnownClosest, notices::NoticeKind, queries::lookup::PeerStage,
-        records::previews::Preview,
+        Lookup, Peer, Peers, State, crawl::KnownClosest, notices::NoticeKind, previews::Preview,
+        queries::lookup::PeerStage,
     },
 };
 
@@ -292,6 +292,18 @@ impl Query {
     pub fn found_value(&self) -> Option<&[u8]> {
         let checked = self.copies.as_ref().and_then(|copies| copies.best_value(&self.key, self.wall_clock_start));
         checked.or_else(|| self.best_value().map(|(value, _)| value))
+    }
+
+    /// Returns the value that a peer has returned to a `get` or `copies`.
+    pub fn value_returned_by(&self, peer: &PeerId) -> Option<&[u8]> {
+        let found = self.values.iter().find(|found| found.holders.contains(&Some(*peer)));
+        let checked = || self.copies.as_ref()?.closest.iter().find(|copy| copy.peer == *peer)?.value.as_deref();
+        found.map(|found| found.value.as_slice()).or_else(checked)
+    }
+
+    /// Returns whether the query stores a record, or has found a value.
+    pub fn has_value(&self) -> bool {
+        self.kind.stores() || self.found_value().is_some()
     }
 
     /// Returns how long the query waited for a peer of `lookup`: to connect, to respond, and to store the record.

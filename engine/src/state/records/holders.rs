@@ -19,10 +19,7 @@ use std::{
     collections::{BTreeMap, BTreeSet},
 };
 
-use super::{
-    RecordEntry,
-    previews::{Preview, preview},
-};
+use super::RecordEntry;
 use crate::{
     dht::{Key, Mode, PeerId, SignedValue, Timestamp},
     event::{NodeIndex, RecordKind},
@@ -30,6 +27,7 @@ use crate::{
     state::{
         DemoNetwork, State,
         demo::{LifecycleState, NodeRole},
+        previews::{Preview, preview},
     },
 };
 use sightings::{Fingerprint, RecordLog, Sighting};

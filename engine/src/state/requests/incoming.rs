@@ -5,9 +5,9 @@ use std::{collections::VecDeque, time::Duration};
 use super::ReceivedRequest;
 use crate::{
     dht::{PeerId, Reply, RpcKind, Timestamp},
-    state::records::{
-        RecordEntry,
+    state::{
         previews::{Preview, preview},
+        records::RecordEntry,
     },
 };
 

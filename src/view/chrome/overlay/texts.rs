@@ -83,6 +83,22 @@ fn lookup(query: &Query) -> Explanation {
     }
 }
 
+pub(super) fn chart() -> Explanation {
+    Explanation {
+        title: "Reading the chart",
+        answer: Answer::new(
+            "Each line is a node, and each arrow is one request.",
+            "Time runs downward. In the tree above, right is closer to the key.",
+        ),
+        notes: vec![
+            "An arrow ends in ■ if it stored or found a value, and in × if it failed. It is dashed while it waits.",
+            "You see only the requests to and from your node. A mark without an arrow is a change that another node has caused.",
+            "Gray rows are about other keys.",
+        ],
+        keys: &[("F4", "one lookup in detail")],
+    }
+}
+
 fn timeline() -> Explanation {
     Explanation {
         title: "Reading a timeline",

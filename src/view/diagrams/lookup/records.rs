@@ -29,7 +29,7 @@ pub(crate) fn record_statuses(scene: &Scene, query: &Query, lookup: &Lookup) -> 
 
 /// Returns whether a finished query's headline no longer holds: a copy or provider was lost, the value has changed or
 /// spread, or a record has arrived that the query missed. Losses on the nodes in `admitted` do not count.
-pub(super) fn is_outdated(scene: &Scene, query: &Query, admitted: &[PeerId]) -> bool {
+pub(crate) fn is_outdated(scene: &Scene, query: &Query, admitted: &[PeerId]) -> bool {
     let (Some(lookup), Some(_)) = (query.lookup(), query.finished) else { return false };
     let Some(findings) = Findings::new(scene, query) else { return false };
     let Changes { is_value_replaced, has_arrival, has_spread, lost_providers, .. } = &findings.changes;

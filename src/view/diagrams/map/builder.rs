@@ -404,7 +404,7 @@ impl<'a> TreeBuilder<'a> {
     }
 }
 
-fn is_left_out(peer: &Peer) -> bool {
+pub(super) fn is_left_out(peer: &Peer) -> bool {
     let is_outsider = peer.is_in_other_dht() && !peer.is_in_table;
     peer.is_hidden() || is_outsider
 }

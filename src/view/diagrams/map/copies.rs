@@ -70,8 +70,7 @@ impl<'a> Copies<'a> {
         let holdings = checked.chain(own.map(|holding| (state.session.peer, holding))).collect();
 
         let providers = scene.providers(target.kind, &target.key);
-        let has_earlier_value =
-            own.is_some() || query.is_some_and(|query| query.kind.stores() || query.found_value().is_some());
+        let has_earlier_value = own.is_some() || query.is_some_and(Query::has_value);
         let mut copies = Self {
             scene,
             target,

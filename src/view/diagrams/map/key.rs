@@ -49,6 +49,8 @@ enum Role {
     InPlaceOfLookup {
         max_named: usize,
     },
+    /// The map is the top of the chart, which has only the peers that this node knows.
+    AboveChart,
     /// The map is part of the tour. It has a line for each hop of the tour's `put`, instead of the route.
     Tour,
     Standalone,
@@ -61,6 +63,10 @@ impl<'a> KeyMap<'a> {
 
     pub(super) fn in_place_of_lookup(scene: &'a Scene<'a>, query: &'a Query, max_named: usize) -> Self {
         Self { role: Role::InPlaceOfLookup { max_named }, ..Self::for_query(scene, query) }
+    }
+
+    pub(super) fn above_chart(scene: &'a Scene<'a>, target: SortTarget, query: Option<&'a Query>) -> Self {
+        Self { scene, target, query, role: Role::AboveChart }
     }
 
     pub(crate) fn with_last_lookup(scene: &'a Scene<'a>, target: SortTarget) -> Self {
@@ -110,7 +116,7 @@ impl<'a> KeyMap<'a> {
     /// Returns the tree, and the sentence above it if it needs one.
     pub(super) fn build(&self) -> (Tree, Option<Answer>) {
         let scene = self.scene;
-        let source = Source::widest(scene);
+        let source = if self.role == Role::AboveChart { Source::KnownPeers } else { Source::widest(scene) };
         let mut builder =
             TreeBuilder::new(scene, source, Center::Key(self.format_key()), self.target.position, source.pane());
         let copies = Copies::new(scene, &self.target, &builder, self.query);
@@ -131,7 +137,8 @@ impl<'a> KeyMap<'a> {
         }
         if !self.is_guessed() {
             add_bracket(&mut tree, copies.bracket(&closer_faults), scene.state.session.k);
-            if !scene.knows_all_nodes() {
+            // The chart may yet remove some nodes.
+            if !scene.knows_all_nodes() && self.role != Role::AboveChart {
                 name_counted_nodes(&mut tree);
             }
         }
@@ -158,7 +165,7 @@ impl<'a> KeyMap<'a> {
         match self.role {
             Role::Preview => self.scene.ui.is_in_tour(),
             Role::Tour => self.query.is_some(),
-            Role::BelowLookup | Role::InPlaceOfLookup { .. } | Role::Standalone => false,
+            Role::BelowLookup | Role::InPlaceOfLookup { .. } | Role::AboveChart | Role::Standalone => false,
         }
     }
 
@@ -261,7 +268,7 @@ impl<'a> KeyMap<'a> {
         let is_needed = match self.role {
             Role::Preview => false,
             Role::BelowLookup => self.query.is_some_and(|query| copies.have_changed_since(query)),
-            Role::Tour | Role::InPlaceOfLookup { .. } | Role::Standalone => true,
+            Role::Tour | Role::InPlaceOfLookup { .. } | Role::AboveChart | Role::Standalone => true,
         };
         is_needed.then(|| match self.target.peer {
             Some(_) => Answer::new(format!("The network around the peer {}.", self.format_key()), ""),
@@ -306,7 +313,7 @@ fn add_bracket(tree: &mut Tree, bracket: Bracket, k: usize) {
 }
 
 /// Makes a bracket that spans a node which it does not count name those that it does.
-fn name_counted_nodes(tree: &mut Tree) {
+pub(super) fn name_counted_nodes(tree: &mut Tree) {
     let (Some(bracket), Some(nearest), Some(farthest)) = (&mut tree.bracket, tree.closest.first(), tree.closest.last())
     else {
         return;

@@ -13,6 +13,7 @@ mod grid;
 mod hops;
 mod labels;
 mod leaf;
+pub(super) mod leaves;
 mod pile;
 mod scale;
 
@@ -24,7 +25,7 @@ use super::{
 };
 use crate::view::{Theme, widgets::frame::Legend};
 use columns::Shape;
-use drawing::Drawing;
+pub(super) use drawing::Drawing;
 use grid::{Grid, LeafRow};
 use scale::Scale;
 

@@ -79,7 +79,7 @@ pub(crate) fn draw_remote_table(
     draw_tree(canvas, area, scene, &add_entries(scene, builder, buckets, Mark::InRemoteTable))
 }
 
-fn own_tree(scene: &Scene, source: Source, pane: Pane) -> Tree {
+pub(super) fn own_tree(scene: &Scene, source: Source, pane: Pane) -> Tree {
     let builder = TreeBuilder::new(scene, source, Center::ThisNode, scene.state.position, pane);
     add_entries(scene, builder, &scene.state.buckets, Mark::InTable)
 }
@@ -96,7 +96,7 @@ fn add_entries(scene: &Scene, mut builder: TreeBuilder, buckets: &Buckets, idle:
     builder.finish(&[])
 }
 
-fn answer(scene: &Scene, tree: &Tree) -> Answer {
+pub(super) fn answer(scene: &Scene, tree: &Tree) -> Answer {
     if tree.hides_counts {
         return Answer::new("Each branch is one bucket of your routing table.", "");
     }

@@ -181,6 +181,15 @@ impl Tree {
         }
     }
 
+    /// Removes all nodes but those at these distances, including the nodes that are only counted.
+    pub(super) fn keep_only(&mut self, distances: &[Distance]) {
+        self.nodes.retain(|distance, _| distances.contains(distance));
+        self.listed_until = self.nodes.keys().next_back().copied();
+        for (cpl, level) in (0..).zip(&mut self.levels) {
+            level.count = self.nodes.keys().filter(|distance| distance.leading_zeros() == cpl).count();
+        }
+    }
+
     #[must_use]
     pub(super) fn without_gone_nodes(&self) -> Self {
         let mut tree = self.clone();

@@ -18,7 +18,7 @@ use crate::{
             page_writer::PageWriter,
             peer_status::StatusLabel,
             pulse,
-            request_status::{self, PeerNames},
+            request_status::{self, Listing},
             text,
             xor::{self, Operand},
         },
@@ -156,7 +156,7 @@ pub(crate) fn write_traffic(page: &mut PageWriter, scene: &Scene, peer: &PeerId)
         return false;
     }
 
-    let columns = request_status::columns(scene, PeerNames::Hidden);
+    let columns = request_status::columns(scene, Listing::Peer);
     for request in requests.iter().take(MAX_LISTED_REQUESTS) {
         page.line(columns.line(to_u16(page.width), request));
     }

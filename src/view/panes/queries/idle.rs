@@ -81,7 +81,7 @@ fn hint_lines(scene: &Scene, width: usize, max_lines: usize) -> Vec<Line<'static
 }
 
 /// Returns the hint above the map, which suggests a first command or explains why there are no queries.
-fn hint(scene: &Scene) -> Prose {
+pub(super) fn hint(scene: &Scene) -> Prose {
     let Scene { state, ui, .. } = *scene;
     let is_easy_to_type =
         |&(kind, key): &(RecordKind, &Key)| state.key_argument(kind, key).chars().count() <= MAX_TYPED_KEY_CHARS;

@@ -1,18 +1,17 @@
 //! Places the map below the lookup if the Queries pane has room for both.
 
-use ratatui::layout::{Margin, Rect};
+use ratatui::layout::Rect;
 
 use crate::view::{
     Scene,
     diagrams::{lookup, map},
-    scene::MAX_SMALL_NETWORK,
     widgets::{
         areas::{self, FRAME_HEIGHT},
         canvas::{Canvas, padded, split_top, to_u16},
         frame::Legend,
     },
 };
-use kadscope_engine::state::Query;
+use kadscope_engine::{dht::MAX_SMALL_NETWORK, state::Query};
 
 /// The minimum and maximum height of the map, including the lookup's legend and the divider above it. A shorter tree
 /// is worse than none.
@@ -34,20 +33,11 @@ const MIN_USUAL_HOPS: usize = 3;
 
 /// The fixed part of the map's height in a small network. Each level of branches adds one more line.
 const SMALL_MAP_OVERHEAD: u16 = 8;
-/// The maximum number of extra lines that the lookup and the map of a small network share, beyond their minimum
-/// heights.
-const MAX_SPARE_HEIGHT: u16 = 6;
 
-/// How the height inside the pane is divided between the lookup and the map.
+/// Returns the height of the lists and the lookup, or `None` if there is no room for the map.
 ///
-/// The division depends only on the network and the window, so the map does not move from one query to the next.
-struct Division {
-    lookup: u16,
-    /// The height that the lists, the lookup and the map can fill together. Any further lines would stay blank.
-    total: u16,
-}
-
-fn divide(scene: &Scene, area: Rect, window: Rect) -> Option<Division> {
+/// This depends only on the network and the window, so the map does not move from one query to the next.
+fn divide(scene: &Scene, area: Rect, window: Rect) -> Option<u16> {
     if scene.hides.map_below_lookup || !map::fits(padded(area)) {
         return None;
     }
@@ -64,40 +54,33 @@ fn divide(scene: &Scene, area: Rect, window: Rect) -> Option<Division> {
 }
 
 /// Gives each node a row in the lookup, and a leaf in the tree.
-fn divide_small(nodes: usize, area: Rect, room: u16) -> Option<Division> {
+fn divide_small(nodes: usize, area: Rect, room: u16) -> Option<u16> {
     let needed = lookup::least_height(nodes - 1) + LIST_HEIGHT;
     let map = SMALL_MAP_OVERHEAD + to_u16(nodes.next_power_of_two().ilog2() as usize);
-    let spare = room.checked_sub(needed + map)?.min(MAX_SPARE_HEIGHT);
-    let division = Division { lookup: needed + spare / 2, total: needed + map + spare };
-    map::fits(split_top(area, division.lookup + 1).1).then_some(division)
+    let spare = room.checked_sub(needed + map)?;
+    let lookup = (needed + spare / 2).max(room.saturating_sub(MAX_HEIGHT));
+    map::fits(split_top(area, lookup + 1).1).then_some(lookup)
 }
 
 /// Shows the tree as soon as it fits below a short lookup. A longer lookup folds its least important rows.
-fn divide_large(scene: &Scene, area: Rect, room: u16) -> Option<Division> {
+fn divide_large(scene: &Scene, area: Rect, room: u16) -> Option<u16> {
     let room = room.min(area.height + SQUEEZE_HEIGHT);
     let least = to_u16(peer_count(scene, usual_hops(scene) - 1)).saturating_add(LOOKUP_OVERHEAD);
     let spare = room.checked_sub(least.saturating_add(MIN_HEIGHT))?;
-    let lookup = (least + spare / 2).min(usual_lookup_height(scene)).max(room.saturating_sub(MAX_HEIGHT));
-    Some(Division { lookup, total: area.height })
+    Some((least + spare / 2).min(usual_lookup_height(scene)).max(room.saturating_sub(MAX_HEIGHT)))
 }
 
-fn divide_below_caption(scene: &Scene, area: Rect, window: Rect) -> Option<Division> {
+fn divide_below_caption(scene: &Scene, area: Rect, window: Rect) -> Option<u16> {
     let needed = usual_lookup_height(scene);
     let room = window.height.saturating_sub(CHROME_HEIGHT).min(area.height + SQUEEZE_HEIGHT);
     let lookup = needed.max(room.saturating_sub(MAX_HEIGHT));
-    (room.saturating_sub(needed) >= MIN_HEIGHT_BELOW_CAPTION).then_some(Division { lookup, total: area.height })
+    (room.saturating_sub(needed) >= MIN_HEIGHT_BELOW_CAPTION).then_some(lookup)
 }
 
 /// Returns the height of the part of `area` above the map, which holds the lists and the lookup. If there is no room
 /// for the map, this is the whole height.
 pub(super) fn lookup_height(scene: &Scene, area: Rect, window: Rect) -> u16 {
-    divide(scene, area, window).map_or(area.height, |division| division.lookup)
-}
-
-/// Returns the height, including the frame, that the Queries pane can fill with a lookup and the map. Returns `None` if
-/// `pane` has no room for the map.
-pub(in crate::view::panes) fn height_with_map(scene: &Scene, pane: Rect, window: Rect) -> Option<u16> {
-    divide(scene, pane.inner(Margin::new(1, 1)), window).map(|division| division.total + FRAME_HEIGHT)
+    divide(scene, area, window).unwrap_or(area.height)
 }
 
 /// Returns the height in which the lists and most lookups fit without folding.

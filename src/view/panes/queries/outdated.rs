@@ -10,15 +10,14 @@ use crate::{
     view::{
         Scene,
         diagrams::map::CurrentMap,
-        scene::MAX_SMALL_NETWORK,
         widgets::{
-            canvas::{Canvas, padded, split_top},
+            canvas::{Canvas, QueriesFigure, padded, split_top},
             frame::Legend,
         },
     },
 };
 use kadscope_engine::{
-    dht::{GREETING_DELAY, Kind},
+    dht::{GREETING_DELAY, Kind, MAX_SMALL_NETWORK},
     event::RecordKind,
     state::{
         Query,
@@ -43,7 +42,7 @@ pub(super) fn replace_lookup(canvas: &mut Canvas, area: Rect, scene: &Scene, que
     let heights = ListHeights::with_total(scene, area, query, list_rows);
     let map = CurrentMap::fit(scene, query, padded(split_top(area, heights.total()).1))?;
 
-    canvas.drawn.has_replaced_lookup = true;
+    canvas.drawn.queries_figure = QueriesFigure::Tree;
     let rest = draw_lists(canvas, area, scene, Some(query), &heights);
     Some(map.draw(canvas, padded(rest), scene))
 }

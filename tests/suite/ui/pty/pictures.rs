@@ -273,19 +273,19 @@ fn copies_and_crawl() {
 fn local_network() {
     use crate::lan::net::Lan;
 
-    let addresses: Vec<String> = (11..18).map(|host| format!("192.168.1.{host}/24")).collect();
+    let addresses: Vec<String> = (11..15).map(|host| format!("192.168.1.{host}/24")).collect();
     let Some(lan) = Lan::new(&addresses) else { return };
     let start = |(host, name): (usize, &str)| {
         let args = ["netns", "exec", lan.namespace(host), KADSCOPE_BIN, "--name", name];
-        Explorer { session: Terminal::start_with_size(pty_size(32, 120), "ip", &args, &[("COLORTERM", "truecolor")]) }
+        Explorer { session: Terminal::start_with_size(pty_size(38, 160), "ip", &args, &[("COLORTERM", "truecolor")]) }
     };
-    let mut nodes: Vec<Explorer> =
-        (1..).zip(["alice", "bob", "carol", "dave", "erin", "frank", "grace"]).map(start).collect();
+    let mut nodes: Vec<Explorer> = (1..).zip(["alice", "bob", "carol", "dave"]).map(start).collect();
     for node in &nodes {
-        node.session.wait_for("Routing table · 6 peers");
+        node.session.wait_for("Routing table · 3 peers");
     }
-    nodes[0].run("put foo bar", "✓ put foo:");
-    nodes[0].press(F6, "╭ F6 Network");
+    nodes[1].run("put foo bar", "✓ put foo:");
+    nodes[0].run("get foo", "✓ get foo:");
+    nodes[0].session.wait_for("has “bar”");
     nodes[0].save_screenshot("lan.svg");
     nodes.into_iter().for_each(Explorer::quit);
 }

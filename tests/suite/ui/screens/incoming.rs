@@ -79,7 +79,8 @@ fn requests_fill_lines_that_small_lookup_leaves_and_the_rest_is_counted() {
         world.receive(10.0 + f64::from(index), RpcKind::GetValue, id(1), Key::new("123"), Some(Reply::Value));
     }
 
-    assert_eq!(world.screen(120, 31).matches("fetched 123").count(), 8);
+    // This pane is too narrow for the chart.
+    assert_eq!(world.screen(100, 31).matches("fetched 123").count(), 8);
     let small = queries_pane(&world);
     assert_shows(&small, &format!("{} more from peers", 8 - small.matches("fetched 123").count()));
 }

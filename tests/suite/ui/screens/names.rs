@@ -59,12 +59,11 @@ fn name_stands_alone_in_the_panes_and_sentences() {
     let peer = short_id(&id(1));
     for pane in [Pane::Buckets, Pane::Queries, Pane::Records] {
         let text = frame.pane_text(pane);
-        let (above_tree, _) = text.split_once("tree of the key").unwrap_or((&text, ""));
-        assert_shows(above_tree, " carol ");
-        assert_hides(above_tree, &peer);
+        assert_shows(&text, " carol ");
+        assert_hides(&text, &peer);
     }
     assert_shows(&frame.text(), "Provided by carol.");
-    assert_shows(&frame.text(), "points to carol");
+    assert_shows(&world.screen(160, 45), "points to carol");
     assert_shows(&frame.text(), "✓ providers film: 1 peer (carol)");
 
     let tree = world.clone().with_pane(Pane::Nodes).draw(120, 30, &Theme::color());
@@ -82,7 +81,7 @@ fn id_stays_where_it_is_looked_up() {
     let frame = world.draw(160, 48, &Theme::color());
     assert_shows(&frame.text(), &format!("{} (alice)", short_id(&id(0))));
     assert_shows(line_with(&frame.pane_text(Pane::Peers), "carol"), &short_id(&id(1)));
-    assert_shows(&frame.pane_text(Pane::Requests), &with_id("carol"));
+    assert_shows(&frame.pane_text(Pane::Requests), " carol ");
 
     for view in [
         &world.clone().with_selection(Pane::Peers, Row::Peer(id(1))),
@@ -118,7 +117,9 @@ fn name_that_could_be_taken_for_something_else_keeps_its_id() {
         assert_hides(&frame.pane_text(Pane::Records), &format!("by {name} "));
     }
     for name in ["\u{443}ou", "4 peers"] {
-        assert_eq!(with_names(&[name]).draw(120, 30, &Theme::color()).find_all(&format!("   ({name})   ")).len(), 1);
+        let chart = with_names(&[name]).draw(120, 30, &Theme::color()).pane_text(Pane::Queries);
+        assert_hides(&chart, &format!(" {name} "));
+        assert_eq!(with_names(&[name]).draw(100, 30, &Theme::color()).find_all(&format!("   ({name})   ")).len(), 1);
     }
 }
 

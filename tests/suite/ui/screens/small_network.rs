@@ -19,7 +19,7 @@ fn identify(world: &mut World, seconds: f64, number: u16, protocols: &[&str]) {
     world.apply(seconds, NodeEvent::Identified { peer: id(number), agent, protocols, addresses: Vec::new() });
 }
 
-fn with_peers(count: u16) -> World {
+pub(super) fn with_peers(count: u16) -> World {
     let mut world = World::real(true);
     world.apply(0.0, Event::Named { name: "alice".to_owned() });
     for number in 1..=count {
@@ -37,6 +37,11 @@ fn with_peers(count: u16) -> World {
 
 fn tall(world: &World) -> Frame {
     world.draw(160, 48, &Theme::color())
+}
+
+/// Returns the world with the list and the lookup in place of the chart.
+fn browsed(world: &World) -> World {
+    world.clone().with_pane(Pane::Queries)
 }
 
 #[test]
@@ -85,7 +90,7 @@ fn result_names_its_peers_and_never_cuts_their_ids() {
 
     let [first, second, third] = [1, 2, 3].map(|number| short_id(&id(number)));
     for (width, height) in [(80, 24), (120, 36)] {
-        let lookup = world.draw(width, height, &Theme::color()).pane_text(Pane::Queries);
+        let lookup = browsed(&world).draw(width, height, &Theme::color()).pane_text(Pane::Queries);
         assert_shows(&lookup, &format!("Provided by {first} (carol)"));
         assert_shows(&lookup, &format!("{second} (carol)"));
         assert_shows(&lookup, &format!("{third} (東"));
@@ -116,7 +121,8 @@ fn clean_exit_is_one_handover_and_no_error() {
     world.fill_routing_table(81.0, []);
 
     let frame = tall(&world);
-    assert_shows(&frame.text(), "← user1 handed over 120 values");
+    assert_shows(&tall(&browsed(&world)).text(), "← user1 handed over 120 values");
+    assert_shows(line_with(&frame.text(), "120 values"), "you got them");
     assert_shows(&frame.text(), "← user1 left");
     assert_shows(&frame.pane_text(Pane::Buckets), "left.");
     assert_eq!(world.state.notices.last().map(|notice| notice.kind.tone()), Some(Tone::Success));
@@ -145,7 +151,7 @@ fn drawn_query_is_marked_among_several() {
     for (number, key) in (1..).zip(["one", "two", "three"]) {
         world.start_query(89.0, number, Kind::Get, key);
     }
-    let text = tall(&world).pane_text(Pane::Queries);
+    let text = world.draw(80, 24, &Theme::color()).pane_text(Pane::Queries);
     assert_eq!(text.matches('›').count(), 1);
     assert_shows(line_with(&text, "›"), "get three");
     assert_shows(&text, "hash of “three”");
@@ -192,7 +198,9 @@ fn unchecked_holder_is_not_drawn_as_having_stored_the_value() {
     world.apply(80.0, Event::VersionsUnchecked { query: QueryId(1), peers: vec![id(2)] });
     world.finish_query(80.0, 1, 2, 0);
 
-    let lookup = tall(&world).pane_text(Pane::Queries);
+    assert_shows(line_with(&tall(&world).pane_text(Pane::Queries), "user2 replied"), "PUT_VALUE");
+    assert_hides(&tall(&world).text(), "user2 stored it");
+    let lookup = tall(&browsed(&world)).pane_text(Pane::Queries);
     assert_shows(line_with(&lookup, "stored it"), "user1");
     assert_shows(line_with(&lookup, "unchecked"), "user2");
     assert_shows(&lookup, "stored on 1 peer");
@@ -203,7 +211,7 @@ fn tree_stands_below_the_lookup_and_stays_in_place() {
     let mut world = with_peers(3);
     world.start_query(80.0, 1, Kind::Get, "color");
     let divider_rows = |world: &World| -> Vec<usize> {
-        let pane = world.draw(120, 36, &Theme::color()).pane_text(Pane::Queries);
+        let pane = browsed(world).draw(120, 36, &Theme::color()).pane_text(Pane::Queries);
         assert_shows(&pane, "┴");
         pane.lines().enumerate().filter(|(_, line)| line.starts_with('├')).map(|(row, _)| row).collect()
     };
@@ -229,7 +237,8 @@ fn put_to_a_peer_that_quits_does_not_read_like_a_success() {
     identify(&mut simulation.world, simulation.seconds, 1, &[]);
     simulation.world.apply(simulation.seconds, NodeEvent::Disconnected { peer: id(1), failure: Failure::ClosedThere });
 
-    let pane = simulation.world.draw(200, 55, &Theme::color()).pane_text(Pane::Queries);
+    assert_hides(&simulation.world.screen(200, 55), "stored it");
+    let pane = browsed(&simulation.world).draw(200, 55, &Theme::color()).pane_text(Pane::Queries);
     assert_shows(line_with(&pane, "✗ put foo"), "no copy is confirmed");
     assert_shows(&pane, " user1 has left.");
     assert_hides(&pane, "no peer responded");

@@ -16,6 +16,7 @@ mod claims;
 mod evidence;
 mod first_steps;
 mod late;
+mod leaves;
 mod network;
 mod numbers;
 mod peers;

@@ -67,7 +67,7 @@ impl State {
                     changes.lost_providers.push(*peer);
                 }
             }
-        } else if query.kind.stores() || query.found_value().is_some() {
+        } else if query.has_value() {
             changes.is_value_replaced = self.is_value_replaced(query, holders, &log, has_demo_news);
         } else {
             changes.has_arrival =

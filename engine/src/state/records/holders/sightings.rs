@@ -14,11 +14,12 @@ use crate::{
     event::{KeyReport, PeerCopy, RecordKind, StoreCheck},
     state::{
         HashMap, Peer, Query, State,
+        previews::preview,
         queries::{
             MAX_EXAMINED_QUERIES,
             lookup::{PeerStage, StoreStatus},
         },
-        records::{RecordEntry, previews::preview},
+        records::RecordEntry,
     },
 };
 
@@ -90,8 +91,8 @@ impl Sighting {
         Self { value: Some(value), ..self }
     }
 
-    pub(super) fn is_copy(&self) -> bool {
-        self.seen.holding == Holding::Copy
+    pub(super) fn holding(&self) -> Holding {
+        self.seen.holding
     }
 
     pub(super) fn from_empty_response(at: Timestamp, kind: RecordKind) -> Self {
@@ -218,7 +219,7 @@ impl RecordLog {
             }
         }
         self.peers.insert(peer, sighting);
-        let worth = |sighting: &Sighting| (sighting.is_copy(), sighting.at);
+        let worth = |sighting: &Sighting| (sighting.seen.holding == Holding::Copy, sighting.at);
         if self.peers.len() > MAX_PEERS
             && let Some((&least, _)) = self.peers.iter().min_by_key(|(_, sighting)| worth(sighting))
         {

@@ -7,7 +7,7 @@ use super::{
 use crate::{
     dht::{Digest, Key, PeerId, Stamp, Timestamp, WATCH_TIMEOUT},
     event::RecordKind,
-    state::State,
+    state::{Peer, State},
 };
 
 impl State {
@@ -64,6 +64,11 @@ impl State {
         for (peer, stamp, since) in self.key_watch.responses(key).filter(|(peer, ..)| *peer != self.session.peer) {
             // The peer has repeated its response by this time, or that would no longer stand.
             let at = since.max(now.before(WATCH_TIMEOUT));
+            // That a query has not heard from the peer is no evidence, unless the peer has fallen silent.
+            let is_unchecked = log.peers.get(&peer).is_some_and(|seen| seen.holding() == Holding::Unchecked);
+            if is_unchecked && !self.peers.get(&peer).is_some_and(Peer::is_silent) {
+                log.peers.remove(&peer);
+            }
             let Some(Stamp { digest, .. }) = stamp else {
                 log.add(peer, Sighting::from_empty_response(at, RecordKind::Value));
                 continue;
@@ -87,8 +92,9 @@ impl State {
         let first_seen = holders.clone().map(|(.., since)| since).min()?;
 
         let is_higher = held.clone().any(|(_, stamp, _)| Some(stamp.digest) == current && newest.is_newer_than(stamp));
-        let has_taken_over =
-            holders.any(|(peer, _, since)| log.peers.get(&peer).is_some_and(|seen| seen.is_copy() && seen.at < since));
+        let has_taken_over = holders.any(|(peer, _, since)| {
+            log.peers.get(&peer).is_some_and(|seen| seen.holding() == Holding::Copy && seen.at < since)
+        });
         (current.is_none() || is_higher || has_taken_over).then_some((newest.digest, first_seen))
     }
 }

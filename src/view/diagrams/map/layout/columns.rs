@@ -273,6 +273,12 @@ pub(super) fn choose(tree: &Tree, width: usize, height: usize) -> Vec<Column> {
     plan.columns()
 }
 
+/// Returns a leaf for each node, and the center, however much room they need.
+pub(super) fn all_leaves(tree: &Tree) -> Vec<Column> {
+    let parts = smallest_parts(tree);
+    Plan { tree, cuts: (1..parts.len()).collect(), parts, shows_gaps: false, width: 0, height: 0 }.columns()
+}
+
 /// Returns a column for each level that fits, and the center.
 fn empty_columns(tree: &Tree, width: usize, height: usize) -> Vec<Column> {
     let room = ((width + 1) / (EMPTY_WIDTH + 1)).min(height) - 1;

@@ -93,6 +93,7 @@ pub(super) struct Grid<'a> {
 
 /// How a map's height is divided. After the forks, the nodes and their names have the rows they need, spare rows go to
 /// the hops first, then to the heading, to the route, and to further labels below the leaves.
+#[derive(Default)]
 struct RowBudget {
     height: usize,
     has_hops: bool,
@@ -149,6 +150,21 @@ impl<'a> Grid<'a> {
             grid.divide_rows(budget.body, pile_rows);
         }
         grid
+    }
+
+    /// Creates the grid for leaves that have been placed already. Each has a row for its name, and one below that.
+    pub(super) fn for_leaves(
+        tree: &'a Tree,
+        theme: &'a Theme,
+        width: usize,
+        (columns, spans): (Vec<Column>, Vec<Range<usize>>),
+        is_tall: bool,
+    ) -> Self {
+        let budget = RowBudget { has_heading: is_tall, ..RowBudget::default() };
+        let grid = Self::with_columns(tree, theme, width, columns, &budget);
+        let step = 1 + usize::from(is_tall);
+        let fork_rows = grid.depths.iter().max().map_or(0, |depth| (depth + 1) * step);
+        Self { spans, step, ground: grid.top + fork_rows + 1, leaf_rows: vec![LeafRow::Claim, LeafRow::Id], ..grid }
     }
 
     /// Places the columns from left to right. The heights are placeholders until [`Self::divide_rows`] sets them.

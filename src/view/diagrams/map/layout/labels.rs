@@ -21,8 +21,8 @@ const BRACKET_MARGIN: usize = 4;
 
 /// The bracket of the k closest nodes, with its text and x position. Its row is chosen after the columns are drawn.
 pub(super) struct PlannedBracket {
-    x: usize,
-    line: Line<'static>,
+    pub(super) x: usize,
+    pub(super) line: Line<'static>,
 }
 
 impl PlannedBracket {
@@ -98,7 +98,7 @@ pub(super) fn draw(drawing: &mut Drawing, grid: &Grid, bracket: Option<PlannedBr
     }
 }
 
-fn draw_heading(drawing: &mut Drawing, grid: &Grid) {
+pub(super) fn draw_heading(drawing: &mut Drawing, grid: &Grid) {
     let Grid { tree, theme, width, .. } = *grid;
     let (left, right) = tree.heading(width);
     drawing.put(0, 0, Span::styled(left, theme.quiet));
@@ -125,7 +125,7 @@ fn draw_trunk_label(drawing: &mut Drawing, grid: &Grid) {
 }
 
 /// Labels the buckets in row `y`. Adjacent columns that belong to the same bucket share a label.
-fn draw_buckets(drawing: &mut Drawing, grid: &Grid, y: usize) {
+pub(super) fn draw_buckets(drawing: &mut Drawing, grid: &Grid, y: usize) {
     let Grid { tree, theme, .. } = *grid;
     let mut first = 0;
     for run in grid.columns.chunk_by(|column, next| column.cpls.end() == next.cpls.start()) {

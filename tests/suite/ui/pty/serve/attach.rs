@@ -47,6 +47,23 @@ fn kill(mut child: Child) {
 }
 
 #[test]
+fn viewer_has_its_node_watch_the_shown_key() {
+    let server = Server::start(&[]);
+    let peer = Server::start(&["--peer", &server.address(), "--name", "bob"]);
+    let mut viewer = server.attach();
+    viewer.resize(30, 120);
+    viewer.wait_for("Routing table · 1 peer");
+    viewer.run("put greeting hello", "bob stored it");
+    viewer.type_keys(key::F6);
+    viewer.wait_for("“greeting” is on the only known peer");
+    viewer.type_keys(key::ESC);
+
+    peer.attach().run("remove greeting", "✓ ");
+    viewer.wait_for("bob dropped a copy");
+    viewer.wait_for("no copy");
+}
+
+#[test]
 fn viewers_share_node_and_survive_its_restart() {
     let mut server = Server::start(&[]);
     let peer = Server::start(&["--peer", &server.address()]);

@@ -5,6 +5,7 @@
 
 use std::{fmt::Debug, path::Path};
 
+use kadscope::view::QueriesFigure;
 use kadscope::{
     report::{self, SessionView},
     ui::RowAnchor,
@@ -24,6 +25,7 @@ use serde_json::Value;
 
 use super::{
     super::*,
+    leaves,
     network::{Member, Network, RETRY_INTERVAL, Truth},
     rows,
 };
@@ -275,7 +277,10 @@ fn assert_filters_find_rows(world: &World) {
         let mut found: BTreeMap<String, Vec<Row>> = BTreeMap::new();
         for (area, target) in &frame.drawn.click_targets {
             let ClickTarget::Row(owner, row, _) = target else { continue };
-            if *owner != pane || !all.contains(row) {
+            // A title in the chart opens a row of another pane.
+            let is_title =
+                frame.drawn.queries_figure == QueriesFigure::Chart && frame.pane_area(Pane::Queries).intersects(*area);
+            if *owner != pane || is_title || !all.contains(row) {
                 continue;
             }
             let text = frame.text_in(*area);
@@ -297,21 +302,27 @@ pub(super) fn compare<T: PartialEq + Debug>(what: &str, shown: &T, expected: &T)
 }
 
 async fn compare_with_nodes(network: &mut Network) -> Comparison {
+    network.start_watches();
     let truth = network.truth().await;
     for (name, member) in &network.members {
         let live = member.live();
+        // A node that watches its key has no excuse.
+        let silent_losers = if network.has_watches { &Peers::new() } else { &network.silent_losers };
         compare_contents(name, &live.state, &truth[&live.state.session.peer])?;
         compare_members(&live, network)?;
-        compare_records(&live, &truth, &network.silent_losers)?;
-        rows::compare(&live, &truth, &network.silent_losers)?;
+        compare_records(&live, &truth, silent_losers)?;
+        rows::compare(&live, &truth, silent_losers)?;
         for (kind, key) in subjects(&live) {
-            compare_holders(&live, kind, &key, &truth, &network.silent_losers)
+            compare_holders(&live, kind, &key, &truth, silent_losers)
                 .map_err(|error| format!("{name}, {kind:?} {key}: {error}"))?;
         }
 
         let replay = member.replayed().ok_or("the recording is empty")?;
         compare_listings(&format!("the replay of {name}"), &replay, &live)?;
         compare("the replay's queries", &list(&replay, &Listing::Queries), &list(&live, &Listing::Queries))?;
+        if network.has_watches {
+            leaves::compare(&live, &replay, &truth).map_err(|error| format!("{name}: {error}"))?;
+        }
         // A demo network has no viewers.
         if !live.demo.exists() {
             let viewer = member.attached().await.ok_or("the viewer got no events")?;

@@ -84,6 +84,8 @@ pub(super) struct Network {
     pub(super) members: BTreeMap<String, Member>,
     /// The nodes that have crashed or removed a record, which others need not have noticed.
     pub(super) silent_losers: BTreeSet<PeerId>,
+    /// Whether each node watches the value that its screen shows, as a full screen does.
+    pub(super) has_watches: bool,
     /// The regular nodes that were ever started.
     pub(super) names: BTreeMap<PeerId, String>,
     identities: BTreeMap<String, Keypair>,
@@ -98,6 +100,7 @@ impl Network {
             setup,
             members: BTreeMap::new(),
             silent_losers: BTreeSet::new(),
+            has_watches: false,
             names: BTreeMap::new(),
             identities: BTreeMap::new(),
             clock: Arc::new(Mutex::new(Clock { elapsed: Duration::ZERO, read_at: Instant::now(), is_stopped: false })),
@@ -244,6 +247,13 @@ impl Network {
             for member in self.members.values_mut() {
                 member.session.commands.run_local("wait 1m".to_owned(), || CommandReply::ok("waited"));
             }
+        }
+    }
+
+    pub(super) fn start_watches(&self) {
+        for member in self.members.values().filter(|_| self.has_watches) {
+            let World { ui, state, .. } = member.live();
+            ui.shown_record(&state).into_iter().for_each(|shown| member.session.commands.watch_key(shown.key));
         }
     }
 

@@ -1,4 +1,4 @@
-//! The tree that replaces a lookup once peers have come and gone, and the rows above it.
+//! The tree that replaces a lookup once peers have come and gone, in a pane without room for the chart.
 
 use kadscope_engine::{
     dht::StoredRecord,
@@ -58,11 +58,11 @@ async fn outgrow(command: &str, kind: RecordKind, exit: &str) -> Network {
 async fn tree_says_who_knows_of_a_provider_now() {
     let network = outgrow("alice: provide film", RecordKind::Provider, "quit bob").await;
     let world = alice_in(&network, 20);
-    let picture = view::capture(&world.scene(&Theme::color()), ScreenFormat::Text { diagram_only: true }, 120, 30);
+    let picture = view::capture(&world.scene(&Theme::color()), ScreenFormat::Text { diagram_only: true }, 100, 30);
     assert_shows(&picture, "▣");
     assert_hides(&picture, LOOKUP);
 
-    for (width, height, list_rows) in [(80, 24, 2), (120, 30, 5)] {
+    for (width, height, list_rows) in [(80, 24, 2), (100, 30, 5)] {
         let frame = world.draw(width, height, &Theme::color());
         let pane = frame.pane_text(Pane::Queries);
         let sentence = "You provide “film”. It was also sent to carol, dave and erin, who joined later; bob has left.";
@@ -73,14 +73,14 @@ async fn tree_says_who_knows_of_a_provider_now() {
         assert_hides(&pane, "bootstrap");
         assert!(!frame.buffer[frame.find_all("provide film  ")[0]].modifier.contains(Modifier::BOLD));
     }
-    assert_shows(&queries(&world, 160, 45), LOOKUP);
-    assert_shows(&world.clone().after(Action::Explain).screen(120, 30), "Reading the tree of a key");
+    assert_shows(&queries(&world, 100, 45), LOOKUP);
+    assert_shows(&world.clone().after(Action::Explain).screen(100, 30), "Reading the tree of a key");
     assert_shows(&world.clone().with_pane(Pane::Nodes).screen(120, 30), "sent to all 3 known peers.");
 
-    let frame = world.draw(120, 30, &Theme::color());
+    let frame = world.draw(100, 30, &Theme::color());
     let leaf = frame.find_all("▣")[0];
     let target = *frame.drawn.click_target_at(leaf.x, leaf.y).expect("a leaf is clickable");
-    assert_shows(&queries(&world.clone().after(Action::Click(target)), 120, 30), "├ Peer ");
+    assert_shows(&queries(&world.clone().after(Action::Click(target)), 100, 30), "├ Peer ");
 
     assert_lookup_stays(&world);
     assert_room_is_spent_on_present_nodes(&world);
@@ -100,7 +100,7 @@ fn assert_lookup_stays(world: &World) {
         &browsing,
         &tapped,
     ] {
-        assert_shows(&queries(world, 120, 30), LOOKUP);
+        assert_shows(&queries(world, 100, 30), LOOKUP);
     }
 }
 

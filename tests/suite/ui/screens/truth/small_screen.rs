@@ -5,8 +5,9 @@ use crate::common::NodeHarness;
 
 const TREE_TITLE: &str = "tree of the key";
 
+/// Returns the screen with a lookup in place of the chart.
 fn main_screen(node: &NodeHarness) -> Frame {
-    world_of(node).at_prompt().draw(120, 30, &Theme::color())
+    world_of(node).with_lookup_view(LookupView::Timeline).at_prompt().draw(120, 30, &Theme::color())
 }
 
 #[tokio::test]

@@ -1,13 +1,16 @@
 //! A talk with five named nodes and k = 2: a handover, an update, a crash and a newcomer.
 
-use kadscope_engine::{command::Listing, state::State};
+use kadscope_engine::{
+    command::Listing,
+    state::{Query, State},
+};
 
 use super::{
     super::*,
     begin,
     checks::{draw, list},
     first_steps::unwrapped,
-    network::{Member, Network, Setup},
+    network::{Network, Setup},
     play_checked,
 };
 use crate::common::wait::wait_until_async;
@@ -27,7 +30,7 @@ fn holds(state: &State, value: &str) -> bool {
     state.records.find_value(&Key::new("color")).is_some_and(|record| record.value.as_deref() == Some(value.as_bytes()))
 }
 
-/// Returns the Queries pane of a node as it will look once the tree has replaced the lookup.
+/// Returns the Queries pane of a node as it will look in 20 seconds.
 fn queries(network: &Network, name: &str) -> String {
     let world = network.members[name].live();
     let world = World { now: world.now.after(Duration::from_secs(20)), ..world };
@@ -46,7 +49,7 @@ async fn closest_publisher_counts_among_the_holders() {
     {
         play_checked(&mut network, &step).await;
     }
-    assert_hides(&queries(&network, publisher), "only 1 of");
+    assert_shows(&queries(&network, publisher), "This node is one of the closest, and has it.");
     let results = list(&network.members[publisher].live(), &Listing::Queries);
     assert_shows(&results, "this node is one of the closest, and has it");
 }
@@ -63,6 +66,15 @@ async fn update_reaches_holders_and_a_former_publisher_that_reads_it() {
     network.play(&format!("{publisher}: get color")).await;
     let has_caught_up = || !holds(&network.members[publisher].live().state, "blue");
     wait_until_async(has_caught_up, || queries(&network, publisher)).await;
+
+    let world = network.members[publisher].live();
+    // A holder may have repaired the copy before the `get`.
+    if world.ui.followed_query(&world.state).is_some_and(Query::differs_only_here) {
+        assert_shows(&list(&world, &Listing::Queries), "This node's copy was older: blue");
+        let lookup = unwrapped(&draw(&world.with_pane(Pane::Queries)).pane_text(Pane::Queries));
+        assert_shows(&lookup, "Earlier: found “green”");
+        assert_hides(&lookup, "has a different value");
+    }
 }
 
 async fn await_text(network: &Network, name: &str, text: &str) {
@@ -85,6 +97,9 @@ async fn watch_repairs_an_own_copy_but_fetches_no_other() {
     await_text(&network, reader, "A newer value of “color” is on").await;
     await_text(&network, reader, "; get color reads it.").await;
     assert!(network.members[reader].live().state.records.is_empty());
+    assert_shows(&queries(&network, reader), "← color changed ");
+    network.play(&format!("{reader}: get color")).await;
+    assert_shows(&queries(&network, reader), "← color changed to green");
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 1)]
@@ -115,16 +130,11 @@ async fn watch_reports_only_changes_and_rests_during_a_pause() {
 async fn every_screen_is_true_throughout_a_talk() {
     for _ in 0..std::env::var("KADSCOPE_TALKS").map_or(1, |count| count.parse().expect("a number")) {
         let (mut network, [first, second, _, reader, publisher]) = start().await;
-        play_checked(&mut network, &format!("{publisher}: put color red")).await;
-        play_checked(&mut network, &format!("{reader}: get color")).await;
-        // Nobody tells the reader of an update, so its screen is checked again once it has asked.
-        network.play(&format!("{publisher}: put color blue")).await;
-        // A holder may have replicated the first value to a node that is not among the closest. The update misses
-        // that node, which then cannot know what the others hold, nor they when its copy is replaced.
-        if network.members.values().any(|member| holds(&member.live().state, "red")) {
-            network.silent_losers.extend(network.members.values().map(Member::peer));
-        }
+        network.has_watches = true;
         let steps = [
+            format!("{publisher}: put color red"),
+            format!("{reader}: get color"),
+            format!("{publisher}: put color blue"),
             format!("{reader}: get color"),
             format!("quit {first}"),
             format!("crash {second}"),
