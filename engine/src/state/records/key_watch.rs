@@ -29,6 +29,8 @@ pub struct CopyChange {
     pub peer: PeerId,
     /// The value that the node holds now.
     pub digest: Option<Digest>,
+    /// Whether the node held another value before.
+    pub had_copy: bool,
     /// Whether the key had a value before, but no node had this one.
     pub is_update: bool,
 }
@@ -65,9 +67,10 @@ impl KeyWatch {
         let held: Vec<Digest> = self.responses.values().filter_map(|(stamp, _)| Some((*stamp)?.digest)).collect();
         let is_update = !held.is_empty() && digest.is_some_and(|digest| !held.contains(&digest));
 
-        let earlier = self.responses.insert(peer, (stamp, now));
-        if earlier.is_some_and(|(earlier, _)| earlier.map(|stamp| stamp.digest) != digest) {
-            push_bounded(&mut self.changes, CopyChange { at: now, key, peer, digest, is_update }, MAX_CHANGES);
+        let Some((earlier, _)) = self.responses.insert(peer, (stamp, now)) else { return };
+        if earlier.map(|stamp| stamp.digest) != digest {
+            let change = CopyChange { at: now, key, peer, digest, had_copy: earlier.is_some(), is_update };
+            push_bounded(&mut self.changes, change, MAX_CHANGES);
         }
     }
 

@@ -184,8 +184,16 @@ fn change_has_a_row_unless_another_tells_of_it() {
     respond(&mut world, 50.0, 3, Some((1, "red")));
     respond(&mut world, 60.0, 1, Some((2, "green")));
     respond(&mut world, 70.0, 2, None);
+    respond(&mut world, 80.0, 3, Some((2, "green")));
     let pane = pane(&world, 200, 55);
-    for text in ["user3 got a copy", "color changed ", "user2 dropped a copy", "newer value", "get color reads it"] {
+    for text in [
+        "user3 got a copy",
+        "color changed ",
+        "user3 got the new value",
+        "user2 dropped a copy",
+        "newer value",
+        "get color reads it",
+    ] {
         assert_shows(&pane, text);
     }
 }

@@ -180,16 +180,21 @@ impl Narrator<'_> {
         let nodes: Vec<PeerId> = changes.clone().map(|change| change.peer).collect();
         let key = text::escape_key(&state.key_label(&newest.key), MAX_KEY_WIDTH);
         let is_aside = self.is_other_key(&newest.key);
-        let copy = if is_aside { format!("a copy of {key}") } else { "a copy".to_owned() };
+        let titles_with = |predicate: &str| {
+            self.titles_about(&nodes, &if is_aside { format!("{predicate} of {key}") } else { predicate.to_owned() })
+        };
 
-        let (titles, glyph) = match newest.digest {
-            None => (self.titles_about(&nodes, &format!("dropped {copy}")), Span::styled("□", theme.active)),
+        let titles = match newest.digest {
+            None => titles_with("dropped a copy"),
             Some(digest) if changes.clone().any(|change| change.is_update) => {
                 let value = state.previews.get(digest).map(|value| format!(" to {}", text::escape(&value)));
-                (vec![format!("{key} changed{}", value.unwrap_or_default())], Span::styled("■", theme.mark))
+                vec![format!("{key} changed{}", value.unwrap_or_default())]
             }
-            Some(_) => (self.titles_about(&nodes, &format!("got {copy}")), Span::styled("■", theme.mark)),
+            Some(_) if changes.clone().any(|change| change.had_copy) => titles_with("got the new value"),
+            Some(_) => titles_with("got a copy"),
         };
+        let glyph =
+            if newest.digest.is_some() { Span::styled("■", theme.mark) } else { Span::styled("□", theme.active) };
         let peer = nodes.iter().find(|node| **node != state.session.peer);
         let target = peer.map(|peer| ClickTarget::Row(Pane::Peers, Row::Peer(*peer), None));
         Group { titles, target, marks: Some(Marks { glyph, nodes, were_alive: None }), is_aside, ..blank }
