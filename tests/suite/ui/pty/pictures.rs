@@ -277,15 +277,20 @@ fn local_network() {
     let Some(lan) = Lan::new(&addresses) else { return };
     let start = |(host, name): (usize, &str)| {
         let args = ["netns", "exec", lan.namespace(host), KADSCOPE_BIN, "--name", name];
-        Explorer { session: Terminal::start_with_size(pty_size(38, 160), "ip", &args, &[("COLORTERM", "truecolor")]) }
+        Explorer { session: Terminal::start_with_size(pty_size(45, 160), "ip", &args, &[("COLORTERM", "truecolor")]) }
     };
     let mut nodes: Vec<Explorer> = (1..).zip(["alice", "bob", "carol", "dave"]).map(start).collect();
     for node in &nodes {
         node.session.wait_for("Routing table · 3 peers");
     }
-    nodes[1].run("put foo bar", "✓ put foo:");
-    nodes[0].run("get foo", "✓ get foo:");
-    nodes[0].session.wait_for("has “bar”");
+    let is_idle = |screen: &str| !screen.contains("in flight") && screen.contains("requests received");
+    nodes[0].session.wait_for_screen("the bootstrap to end", is_idle);
+    nodes[0].run("put color blue", "✓ put color:");
+    nodes[1].run("get color", "✓ get color:");
+    nodes[2].run("put color green", "✓ put color:");
+    nodes[0].session.wait_for_screen("all copies to change", |screen| screen.matches("has “green”").count() == 4);
+    nodes[0].run("get color", "✓ get color:");
+    nodes[0].session.wait_for_screen("the queries to end", is_idle);
     nodes[0].save_screenshot("lan.svg");
     nodes.into_iter().for_each(Explorer::quit);
 }
