@@ -5,43 +5,20 @@
 
 #![cfg(target_os = "linux")]
 
-mod address_changes;
-mod announcer;
-mod cluster;
-mod data_dir;
-mod diagnostics;
-mod firewall;
-mod forwarded_port;
-mod ipfs;
-mod ipfs_node;
-mod ipv6_only;
-mod kv_store_peer;
-mod kv_store_session;
+mod addresses;
+mod discovery;
+mod dns;
+mod helpers;
 mod laptop;
-mod late_network;
-mod legacy_mdns;
-mod listen_addresses;
-mod mdns_queries;
-mod name_server;
-mod named_peers;
-mod names;
+mod membership;
 pub(crate) mod net;
-mod offline;
-mod one_network;
-mod peer_life;
-mod private_network;
-mod roles;
-mod router;
-mod scripts;
-mod shared_address;
-mod typed_ahead;
-mod vpn;
+mod reporting;
+
+use std::path::Path;
 
 use laptop::Laptop;
-use std::{env, path::Path};
-
 use libp2p::PeerId;
-use net::{HELPER_ENV_VAR, Lan};
+use net::Lan;
 
 use crate::common::{
     child::Process,
@@ -222,19 +199,4 @@ fn mdns_response_in_js_format_is_understood() {
     screen.type_line("mdns");
     screen.wait_for("10.99.0.1/24");
     screen.wait_for("from 10.99.0.2, just now, expires in 1 min: loopback addresses only");
-}
-
-/// The entry point of the helper programs that other tests start as subprocesses. It does nothing in a normal test run.
-#[test]
-fn helper_process() {
-    let Some(helper) = env::var_os(HELPER_ENV_VAR) else { return };
-    match helper.to_string_lossy().as_ref() {
-        "foreign" => tokio::runtime::Runtime::new().expect("a runtime starts").block_on(kv_store_peer::run()),
-        "announcer" => announcer::run(),
-        "ipfs" => tokio::runtime::Runtime::new().expect("a runtime starts").block_on(ipfs_node::run()),
-        "names" => name_server::run(),
-        "old" => legacy_mdns::run(),
-        "router" => router::run(),
-        other => panic!("unknown helper {other}"),
-    }
 }

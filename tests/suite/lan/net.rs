@@ -13,7 +13,7 @@ use crate::common::{
     report_lan_skipped,
 };
 
-/// The environment variable that selects the helper program that `lan::helper_process` runs.
+/// The environment variable that selects the helper program that `lan::helpers::helper_process` runs.
 pub(super) const HELPER_ENV_VAR: &str = "KADSCOPE_TEST_PART";
 
 /// An isolated network, which is removed on drop.
@@ -103,11 +103,13 @@ impl Lan {
         command
     }
 
-    /// Starts a helper program (see `lan::helper_process`) on a host.
+    /// Starts a helper program (see `lan::helpers::helper_process`) on a host.
     pub(super) fn start_helper(&self, host: usize, helper: &str) -> Process {
         let test_binary = env::current_exe().expect("this test has a path");
         let mut command = self.command(host, &test_binary.to_string_lossy());
-        Process::start(command.args(["lan::helper_process", "--exact", "--nocapture"]).env(HELPER_ENV_VAR, helper))
+        Process::start(
+            command.args(["lan::helpers::helper_process", "--exact", "--nocapture"]).env(HELPER_ENV_VAR, helper),
+        )
     }
 
     pub(super) fn start(&self, host: usize, arguments: &[&str]) -> Process {

@@ -5,12 +5,14 @@ use std::{fs, thread, time::Duration};
 use kadscope_engine::dht::GREETING_DELAY;
 use serde_json::Value;
 
-use super::{create_lan, laptop::Laptop, net::Lan};
-use crate::common::{
-    child::Process,
-    process::{RunToEnd as _, stdout_text},
-    terminal::{Terminal, key, pty_size},
-    wait::wait_until,
+use crate::{
+    common::{
+        child::Process,
+        process::{RunToEnd as _, stdout_text},
+        terminal::{Terminal, key, pty_size},
+        wait::wait_until,
+    },
+    lan::{create_lan, laptop::Laptop, net::Lan},
 };
 
 /// A node takes the peers that it meets this soon after its start to have been there before.

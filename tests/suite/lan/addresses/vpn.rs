@@ -2,8 +2,10 @@
 
 use std::path::Path;
 
-use super::{create_lan, laptop::Laptop, net::Lan};
-use crate::common::report_lan_skipped;
+use crate::{
+    common::report_lan_skipped,
+    lan::{create_lan, laptop::Laptop, net::Lan},
+};
 
 const TUNNEL_ADDRESS: &str = "10.8.0.2";
 

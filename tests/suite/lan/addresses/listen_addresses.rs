@@ -1,10 +1,12 @@
 //! Tests of the advice for a `--listen` address that cannot work.
 
-use super::{create_lan, start_tui};
-use crate::common::{
-    assertions::assert_contains,
-    child::Process,
-    process::{KADSCOPE_BIN, RunToEnd as _, stderr_text},
+use crate::{
+    common::{
+        assertions::assert_contains,
+        child::Process,
+        process::{KADSCOPE_BIN, RunToEnd as _, stderr_text},
+    },
+    lan::{create_lan, start_tui},
 };
 
 #[test]

@@ -2,12 +2,14 @@
 
 use libp2p::PeerId;
 
-use super::{create_lan, laptop::Laptop, net::Lan};
-use crate::common::{
-    child::Process,
-    process::{RunToEnd as _, kadscope, stderr_text},
-    temp_dir, test_timeout,
-    wait::poll_for,
+use crate::{
+    common::{
+        child::Process,
+        process::{RunToEnd as _, kadscope, stderr_text},
+        temp_dir, test_timeout,
+        wait::poll_for,
+    },
+    lan::{create_lan, laptop::Laptop, net::Lan},
 };
 
 /// Adds Docker's default bridge, without any containers, so that the host has the same address as the others.

@@ -2,12 +2,14 @@
 
 use serde_json::Value;
 
-use super::{laptop::Laptop, net::Lan};
-use crate::common::{
-    assertions::{assert_contains, assert_not_contains},
-    child::Process,
-    fixed_peer_id,
-    process::{RunToEnd as _, combined_output},
+use crate::{
+    common::{
+        assertions::{assert_contains, assert_not_contains},
+        child::Process,
+        fixed_peer_id,
+        process::{RunToEnd as _, combined_output},
+    },
+    lan::{create_lan, laptop::Laptop, net::Lan},
 };
 
 const CHAIN: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/keys/fullchain.pem");
@@ -23,7 +25,7 @@ fn dial(lan: &Lan, address: &str) -> String {
 
 #[test]
 fn dnsaddr_is_dialed_over_websocket() {
-    let Some(lan) = super::create_lan(2) else { return };
+    let Some(lan) = create_lan(2) else { return };
     lan.set_name_server(1, "10.99.0.2");
 
     let mut command = lan.kadscope_command(1);
@@ -79,7 +81,7 @@ fn start_name_server(lan: &Lan, records: &[String]) -> Process {
 
 #[test]
 fn dnsaddr_rejects_peer_that_its_record_does_not_name() {
-    let Some(lan) = super::create_lan(2) else { return };
+    let Some(lan) = create_lan(2) else { return };
     let replaced = fixed_peer_id(1);
     let stopped = fixed_peer_id(2);
     let (_server, _) = start_remote_server(&lan, "/ip4/10.99.0.2");
@@ -104,7 +106,7 @@ fn dnsaddr_rejects_peer_that_its_record_does_not_name() {
 
 #[test]
 fn quic_records_do_not_crowd_out_tcp_in_private_network() {
-    let Some(lan) = super::create_lan(2) else { return };
+    let Some(lan) = create_lan(2) else { return };
     let _server = start_server(&lan, &["--swarm-key", SWARM_KEY]);
     // At most 16 addresses are dialed. A chain of names puts the TCP address last, and keeps each response small.
     let mut records = vec!["_dnsaddr.n4.example dnsaddr=/ip4/127.0.0.1/tcp/4001".to_owned()];
@@ -135,7 +137,7 @@ fn drop_packets(lan: &Lan, ip: &str) {
 
 #[test]
 fn name_is_dialed_at_all_of_its_addresses() {
-    let Some(lan) = super::create_lan(2) else { return };
+    let Some(lan) = create_lan(2) else { return };
     drop_packets(&lan, "10.99.0.9");
     let _stranger = start_server(&lan, &[]);
     let (_server, suffix) = start_remote_server(&lan, "/ip4/10.99.0.2");
@@ -150,7 +152,7 @@ fn name_is_dialed_at_all_of_its_addresses() {
 
 #[test]
 fn name_is_reached_over_either_ip_version() {
-    let Some(lan) = super::create_lan(2) else { return };
+    let Some(lan) = create_lan(2) else { return };
     for host in [1, 2] {
         lan.run_ip(host, &["addr", "add", &format!("fd99::{host}/64"), "dev", "lan", "nodad"]);
     }
@@ -167,7 +169,7 @@ fn name_is_reached_over_either_ip_version() {
 
 #[test]
 fn reply_without_an_answer_fails_the_dial() {
-    let Some(lan) = super::create_lan(2) else { return };
+    let Some(lan) = create_lan(2) else { return };
     let _name_server = start_name_server(&lan, &["odd.example additional=10.99.0.2".to_owned()]);
 
     for protocol in ["dns", "dns4"] {
@@ -177,7 +179,7 @@ fn reply_without_an_answer_fails_the_dial() {
 
 #[test]
 fn unusable_dns_configuration_is_reported() {
-    let Some(lan) = super::create_lan(1) else { return };
+    let Some(lan) = create_lan(1) else { return };
     lan.write_etc_file(1, "resolv.conf", "# There is no name server.\n");
 
     for address in ["/dns4/host.example/tcp/4001", "/dnsaddr/host.example"] {
@@ -187,7 +189,7 @@ fn unusable_dns_configuration_is_reported() {
 
 #[test]
 fn name_resolves_although_a_faster_server_denies_it() {
-    let Some(lan) = super::create_lan(3) else { return };
+    let Some(lan) = create_lan(3) else { return };
     let _server = start_remote_server(&lan, "/ip4/10.99.0.2");
     let _name_server = start_name_server(&lan, &["dht.corp.example 10.99.0.2".to_owned()]);
     let mut router = lan.start_helper(3, "names");
@@ -201,7 +203,7 @@ fn name_resolves_although_a_faster_server_denies_it() {
 
 #[test]
 fn own_name_is_checked_at_its_public_address() {
-    let Some(lan) = super::create_lan(2) else { return };
+    let Some(lan) = create_lan(2) else { return };
     let _name_server = start_name_server(&lan, &["dht.example 5.6.7.8".to_owned()]);
     lan.write_etc_file(1, "hosts", "127.0.1.1 dht.example\n");
 
@@ -211,7 +213,7 @@ fn own_name_is_checked_at_its_public_address() {
 
 #[test]
 fn loopback_referrals_are_followed_only_if_the_name_leads_to_this_machine() {
-    let Some(lan) = super::create_lan(2) else { return };
+    let Some(lan) = create_lan(2) else { return };
     lan.write_etc_file(1, "hosts", "127.0.0.1 localhost\n127.0.1.1 debian\n10.99.0.1 server\n");
     lan.write_etc_file(2, "hosts", "127.0.0.1 localhost\n10.99.0.1 server\n");
     let _hidden = start_server(&lan, &[]);
@@ -241,7 +243,7 @@ fn loopback_referrals_are_followed_only_if_the_name_leads_to_this_machine() {
 
 #[test]
 fn name_that_the_system_knows_resolves_despite_a_silent_server() {
-    let Some(lan) = super::create_lan(2) else { return };
+    let Some(lan) = create_lan(2) else { return };
     let _server = start_remote_server(&lan, "/ip4/10.99.0.2");
     drop_packets(&lan, "10.99.0.9");
     lan.set_name_server(1, "10.99.0.9");

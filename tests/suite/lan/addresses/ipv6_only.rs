@@ -1,9 +1,11 @@
 //! A machine that has only IPv6 addresses.
 
-use super::create_lan;
-use crate::common::{
-    assertions::assert_contains,
-    process::{RunToEnd as _, command_args, stdout_text},
+use crate::{
+    common::{
+        assertions::assert_contains,
+        process::{RunToEnd as _, command_args, stdout_text},
+    },
+    lan::create_lan,
 };
 
 #[test]

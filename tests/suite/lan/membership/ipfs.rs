@@ -6,8 +6,7 @@ use std::{fs, path::Path};
 use libp2p::identity::Keypair;
 use serde_json::{Value, json};
 
-use super::net::Lan;
-use crate::common::child::Process;
+use crate::{common::child::Process, lan::net::Lan};
 
 #[test]
 fn ipfs_network_is_joined_through_nested_dnsaddr() {

@@ -1,10 +1,13 @@
 //! Responses must not keep a node from querying.
 
-use super::{create_lan, firewall::run_nft, laptop::Laptop};
-use crate::common::{
-    assertions::assert_contains,
-    process::{RunToEnd as _, stdout_text},
-    report_lan_skipped,
+use super::firewall::run_nft;
+use crate::{
+    common::{
+        assertions::assert_contains,
+        process::{RunToEnd as _, stdout_text},
+        report_lan_skipped,
+    },
+    lan::{create_lan, laptop::Laptop},
 };
 
 #[test]

@@ -3,8 +3,10 @@
 
 use libp2p::PeerId;
 
-use super::net::Lan;
-use crate::common::{child::Process, process::RunToEnd as _, wait::Deadline};
+use crate::{
+    common::{child::Process, process::RunToEnd as _, wait::Deadline},
+    lan::{create_lan, net::Lan},
+};
 
 /// Starts a node that listens on port 4001 and reads commands from stdin. Returns the process and its peer ID.
 fn start_node(lan: &Lan, host: usize, arguments: &[&str]) -> (Process, String) {
@@ -15,7 +17,7 @@ fn start_node(lan: &Lan, host: usize, arguments: &[&str]) -> (Process, String) {
 
 #[test]
 fn ping_of_sleeping_peer_times_out() {
-    let Some(lan) = super::create_lan(2) else { return };
+    let Some(lan) = create_lan(2) else { return };
     let (mut node, _) = start_node(&lan, 1, &["--no-mdns"]);
     let (_remote, peer) = start_node(&lan, 2, &["--no-mdns"]);
     node.send_line(&format!("dial /ip4/10.99.0.2/tcp/4001/p2p/{peer}"));
@@ -32,7 +34,7 @@ fn ping_of_sleeping_peer_times_out() {
 
 #[test]
 fn server_behind_router_is_warned() {
-    let Some(lan) = super::create_lan(3) else { return };
+    let Some(lan) = create_lan(3) else { return };
     let (_remote, peer) = start_node(&lan, 2, &["--no-mdns"]);
     let router = lan.start_helper(3, "router");
     router.wait_for("forwards");
@@ -44,7 +46,7 @@ fn server_behind_router_is_warned() {
 
 #[test]
 fn server_on_loopback_gets_no_router_warning() {
-    let Some(lan) = super::create_lan(2) else { return };
+    let Some(lan) = create_lan(2) else { return };
     let (_remote, peer) = start_node(&lan, 2, &["--no-mdns"]);
     let mut node = lan.start(1, &["run", "--no-mdns", "--json", "--listen", "/ip4/127.0.0.1/tcp/0", "-"]);
     node.send_line(&format!("dial /ip4/10.99.0.2/tcp/4001/p2p/{peer}"));
@@ -59,7 +61,7 @@ fn server_on_loopback_gets_no_router_warning() {
 
 #[test]
 fn dns_address_without_name_server_fails_with_reason() {
-    let Some(lan) = super::create_lan(1) else { return };
+    let Some(lan) = create_lan(1) else { return };
     lan.set_name_server(1, "");
     let (mut node, _) = start_node(&lan, 1, &["--no-mdns"]);
     node.send_line("dial /dns4/host.example/tcp/4001");
@@ -69,7 +71,7 @@ fn dns_address_without_name_server_fails_with_reason() {
 
 #[test]
 fn peer_of_private_network_is_not_discovered() {
-    let Some(lan) = super::create_lan(2) else { return };
+    let Some(lan) = create_lan(2) else { return };
     let (_remote, peer) = start_node(&lan, 2, &["--no-mdns"]);
     let mut node = lan.start(1, &["run", "--json", "-"]);
     node.wait_for(r#""event":"listening""#);
@@ -95,7 +97,7 @@ fn peer_of_private_network_is_not_discovered() {
 
 #[test]
 fn provide_without_reachable_address_fails() {
-    let Some(lan) = super::create_lan(2) else { return };
+    let Some(lan) = create_lan(2) else { return };
     let (_remote, peer) = start_node(&lan, 2, &["--no-mdns"]);
     for (arguments, should_succeed) in [
         (&["--listen", "/ip4/127.0.0.1/tcp/0", "--peer"][..], false),
@@ -115,7 +117,7 @@ fn provide_without_reachable_address_fails() {
 
 #[test]
 fn libp2p_mdns_from_2021_discovers_node() {
-    let Some(lan) = super::create_lan(2) else { return };
+    let Some(lan) = create_lan(2) else { return };
     let (_node, peer) = start_node(&lan, 1, &["--ready", "0"]);
     let legacy_peer = lan.start_helper(2, "old");
     legacy_peer.wait_for(&format!("found {peer} at /ip4/10.99.0.1/tcp/4001"));

@@ -4,12 +4,14 @@ use std::fs;
 
 use libp2p::PeerId;
 
-use super::{Laptop, create_lan, net::Lan, start_tui};
-use crate::common::{
-    assertions::{assert_contains, assert_not_contains},
-    child::Process,
-    process::{KADSCOPE_BIN, RunToEnd as _, combined_output, command_args},
-    temp_dir,
+use crate::{
+    common::{
+        assertions::{assert_contains, assert_not_contains},
+        child::Process,
+        process::{KADSCOPE_BIN, RunToEnd as _, combined_output, command_args},
+        temp_dir,
+    },
+    lan::{Laptop, create_lan, net::Lan, start_tui},
 };
 
 /// Runs a script on a host, and returns whether it succeeded, and its output.

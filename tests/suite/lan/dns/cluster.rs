@@ -2,13 +2,15 @@
 
 use std::collections::HashSet;
 
-use super::{create_lan, net::Lan};
-use crate::common::{
-    assertions::{assert_contains, assert_not_contains},
-    child::Process,
-    process::{RunToEnd as _, combined_output},
-    temp_dir,
-    wait::Deadline,
+use crate::{
+    common::{
+        assertions::{assert_contains, assert_not_contains},
+        child::Process,
+        process::{RunToEnd as _, combined_output},
+        temp_dir,
+        wait::Deadline,
+    },
+    lan::{create_lan, net::Lan},
 };
 
 const NODE_ARGS: [&str; 4] = ["run", "--no-mdns", "--listen", "/ip4/0.0.0.0/tcp/4001"];

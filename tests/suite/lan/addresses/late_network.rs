@@ -1,7 +1,9 @@
 //! Tests of a service that starts before its network is ready, so that addresses, name servers and hosts appear later.
 
-use super::net::Lan;
-use crate::common::{child::Process, process::KADSCOPE_BIN};
+use crate::{
+    common::{child::Process, process::KADSCOPE_BIN},
+    lan::{create_lan, net::Lan},
+};
 
 /// Starts kadscope on a host, with stderr redirected to stdout.
 fn start_kadscope(lan: &Lan, host: usize, arguments: &[&str]) -> Process {
@@ -12,7 +14,7 @@ fn start_kadscope(lan: &Lan, host: usize, arguments: &[&str]) -> Process {
 
 #[test]
 fn service_waits_for_its_addresses() {
-    let Some(lan) = super::create_lan(1) else { return };
+    let Some(lan) = create_lan(1) else { return };
     let loopback = "/ip4/127.0.0.1/tcp/4001";
     let late_tcp = "/ip4/10.99.0.9/tcp/4001";
     let late_quic = "/ip4/10.99.0.9/udp/4001/quic-v1";
@@ -41,7 +43,7 @@ fn service_waits_for_its_addresses() {
 /// When the addresses appear, one is already covered by a wildcard listener, and the port of the other is taken.
 #[test]
 fn service_survives_listen_failure_on_late_address() {
-    let Some(lan) = super::create_lan(1) else { return };
+    let Some(lan) = create_lan(1) else { return };
     let other = start_kadscope(&lan, 1, &["serve", "--no-mdns", "--listen", "/ip4/0.0.0.0/tcp/4003"]);
     other.wait_for("✓ listening on ");
 
@@ -64,7 +66,7 @@ fn service_survives_listen_failure_on_late_address() {
 
 #[test]
 fn bootstrap_peer_is_dialed_once_its_name_resolves() {
-    let Some(lan) = super::create_lan(2) else { return };
+    let Some(lan) = create_lan(2) else { return };
     let server = start_kadscope(&lan, 2, &["serve", "--no-mdns", "--listen", "/ip4/10.99.0.2/tcp/4001"]);
     server.wait_for("listening on");
     lan.write_etc_file(1, "hosts", "127.0.0.1 localhost\n");

@@ -4,12 +4,15 @@ use std::{collections::BTreeMap, ffi::OsString, fs, process::Output};
 
 use tempfile::TempDir;
 
-use super::{Laptop, create_lan, net::Lan, one_network::start_stranger};
-use crate::common::{
-    assertions::{assert_contains, assert_not_contains},
-    process::{RunToEnd as _, combined_output, command_args},
-    temp_dir,
-    tools::has_tool,
+use super::one_network::start_stranger;
+use crate::{
+    common::{
+        assertions::{assert_contains, assert_not_contains},
+        process::{RunToEnd as _, combined_output, command_args},
+        temp_dir,
+        tools::has_tool,
+    },
+    lan::{Laptop, create_lan, net::Lan},
 };
 
 /// The hashes in the names of the default network's files: with mDNS, without it, and in release 0.1.0.

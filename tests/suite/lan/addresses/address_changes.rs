@@ -1,7 +1,9 @@
 //! Tests that nodes reconnect automatically after an address or interface changes.
 
-use super::{Laptop, net::Lan};
-use crate::common::{assertions::assert_contains, child::Process};
+use crate::{
+    common::{assertions::assert_contains, child::Process},
+    lan::{Laptop, create_lan, net::Lan},
+};
 
 /// Two nodes that found each other by mDNS.
 struct NodePair {
@@ -12,7 +14,7 @@ struct NodePair {
 
 impl NodePair {
     fn connect() -> Option<Self> {
-        let lan = super::create_lan(2)?;
+        let lan = create_lan(2)?;
         let start_node = |host| lan.start(host, &["run", "--json", "-"]);
         let mut first = start_node(1);
         let second = start_node(2);
@@ -93,7 +95,7 @@ fn nodes_listen_over_ipv6() {
 /// If each change counted as a quick disconnect, the last redials would be minutes late.
 #[test]
 fn node_redials_after_every_address_change() {
-    let Some(lan) = super::create_lan(2) else { return };
+    let Some(lan) = create_lan(2) else { return };
     let server = Laptop::start(&lan, 1, &["--no-mdns", "--listen", "/ip4/10.99.0.1/tcp/4001"]);
     server.wait_for("listening");
     let roamer = Laptop::start(&lan, 2, &["--no-mdns", "--peer", "10.99.0.1:4001"]);
@@ -110,7 +112,7 @@ fn node_redials_after_every_address_change() {
 /// In a large network, no other dial would tell the neighbors of the new address.
 #[test]
 fn node_that_loses_a_listen_address_bootstraps() {
-    let Some(lan) = super::create_lan(2) else { return };
+    let Some(lan) = create_lan(2) else { return };
     let server = Laptop::start(&lan, 1, &["--no-mdns", "--listen", "/ip4/10.99.0.1/tcp/4001"]);
     server.wait_for("listening");
     lan.run_ip(2, &["addr", "add", "10.98.0.2/24", "dev", "lan"]);
@@ -127,7 +129,7 @@ fn node_that_loses_a_listen_address_bootstraps() {
 /// The second interface keeps the machine online, so that the first bootstrap starts, and fails for lack of a route.
 #[test]
 fn node_bootstraps_again_when_its_lost_address_is_replaced() {
-    let Some(lan) = super::create_lan(2) else { return };
+    let Some(lan) = create_lan(2) else { return };
     let server = Laptop::start(&lan, 1, &["--no-mdns", "--listen", "/ip4/10.99.0.1/tcp/4001"]);
     server.wait_for("listening");
     lan.run_ip(2, &["addr", "add", "10.98.0.2/24", "dev", "lan"]);

@@ -2,8 +2,10 @@
 
 mod slow;
 
-use super::{create_lan, laptop::Laptop, net::Lan, start_tui};
-use crate::common::{assertions::assert_contains, process::RunToEnd as _, report_lan_skipped};
+use crate::{
+    common::{assertions::assert_contains, process::RunToEnd as _, report_lan_skipped},
+    lan::{create_lan, laptop::Laptop, net::Lan, start_tui},
+};
 
 const FIREWALL_RULES: &str = "table inet fw { chain in { type filter hook input priority 0; policy drop; \
     iif lo accept; ct state established,related accept; ip protocol icmp accept; \

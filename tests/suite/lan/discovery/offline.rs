@@ -1,11 +1,14 @@
 //! Several terminals on a machine without a network, or with a firewall that drops mDNS.
 
-use super::{create_lan, firewall::run_nft, laptop::Laptop, net::Lan, start_tui};
-use crate::common::{
-    assertions::assert_contains,
-    process::RunToEnd as _,
-    report_lan_skipped,
-    terminal::{Terminal, key},
+use super::firewall::run_nft;
+use crate::{
+    common::{
+        assertions::assert_contains,
+        process::RunToEnd as _,
+        report_lan_skipped,
+        terminal::{Terminal, key},
+    },
+    lan::{create_lan, laptop::Laptop, net::Lan, start_tui},
 };
 
 const OFFLINE_HINT: &str = "No IPv4 network is connected, so only terminals";

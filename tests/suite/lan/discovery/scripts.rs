@@ -2,11 +2,14 @@
 
 use serde_json::Value;
 
-use super::{create_lan, firewall::run_nft, net::Lan};
-use crate::common::{
-    assertions::assert_contains,
-    process::{RunToEnd as _, stdout_text},
-    report_lan_skipped,
+use super::firewall::run_nft;
+use crate::{
+    common::{
+        assertions::assert_contains,
+        process::{RunToEnd as _, stdout_text},
+        report_lan_skipped,
+    },
+    lan::{create_lan, net::Lan},
 };
 
 #[test]

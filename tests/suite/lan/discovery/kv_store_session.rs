@@ -1,6 +1,6 @@
 //! The session of libp2p's classic key-value store example, on two machines that find each other by mDNS.
 
-use super::{create_lan, laptop::Laptop, start_tui};
+use crate::lan::{create_lan, laptop::Laptop, start_tui};
 
 const F5_KEY: &str = "\x1b[15~";
 const F7_KEY: &str = "\x1b[18~";

@@ -1,6 +1,6 @@
 //! A server that can be reached only through a forwarded port, which the user knows by a name.
 
-use super::{create_lan, laptop::Laptop};
+use crate::lan::{create_lan, laptop::Laptop};
 
 #[test]
 fn crawl_trusts_a_typed_name_that_has_reached_its_peer() {

@@ -2,13 +2,15 @@
 
 use std::fs;
 
-use super::net::Lan;
-use crate::common::{
-    assertions::{assert_contains, assert_not_contains},
-    process::{RunToEnd as _, combined_output},
+use crate::{
+    common::{
+        assertions::{assert_contains, assert_not_contains},
+        process::{RunToEnd as _, combined_output},
+    },
+    lan::{create_lan, net::Lan},
 };
 
-const KEY_FILE: &str = include_str!("../../keys/swarm.key");
+const KEY_FILE: &str = include_str!("../../../keys/swarm.key");
 
 /// Joins a network that has the given settings, and returns everything that kadscope printed.
 fn join(lan: &Lan, settings: &str, options: &[&str]) -> String {
@@ -24,7 +26,7 @@ fn join(lan: &Lan, settings: &str, options: &[&str]) -> String {
 
 #[test]
 fn private_network_needs_a_peer_without_quic() {
-    let Some(lan) = super::create_lan(1) else { return };
+    let Some(lan) = create_lan(1) else { return };
     let settings = "swarm-key = 'lab.key'\nbootstrap = ['/ip4/127.0.0.1/udp/4001/quic-v1']";
 
     assert_contains(&join(&lan, settings, &[]), "network lab has only QUIC bootstrap addresses");
@@ -33,7 +35,7 @@ fn private_network_needs_a_peer_without_quic() {
 
 #[test]
 fn key_pasted_into_network_is_not_printed() {
-    let Some(lan) = super::create_lan(1) else { return };
+    let Some(lan) = create_lan(1) else { return };
     let secret = KEY_FILE.lines().last().expect("the key is in the last line");
 
     let output = join(&lan, &format!("swarm-key = '''{KEY_FILE}'''"), &[]);
@@ -43,7 +45,7 @@ fn key_pasted_into_network_is_not_printed() {
 
 #[test]
 fn node_without_the_key_is_told_about_it_after_finding_peers_by_mdns() {
-    let Some(lan) = super::create_lan(2) else { return };
+    let Some(lan) = create_lan(2) else { return };
     let private = lan
         .start(1, &["run", "--json", "--swarm-key", concat!(env!("CARGO_MANIFEST_DIR"), "/tests/keys/swarm.key"), "-"]);
     private.wait_for("/ip4/10.99.0.1/tcp/");

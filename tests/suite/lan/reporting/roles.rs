@@ -1,7 +1,9 @@
 //! Results say what a peer is, and what a command has misread.
 
-use super::{Laptop, create_lan, start_tui};
-use crate::common::assertions::{assert_contains, assert_not_contains};
+use crate::{
+    common::assertions::{assert_contains, assert_not_contains},
+    lan::{Laptop, create_lan, start_tui},
+};
 
 #[test]
 fn ping_and_peers_tell_a_server_from_a_client_and_another_dht() {

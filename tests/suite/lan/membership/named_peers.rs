@@ -5,12 +5,14 @@ use std::{
     process::Output,
 };
 
-use super::{create_lan, laptop::Laptop, net::Lan};
-use crate::common::{
-    assertions::{assert_contains, assert_not_contains},
-    child::Process,
-    process::{RunToEnd as _, stderr_text, stdout_text},
-    temp_dir,
+use crate::{
+    common::{
+        assertions::{assert_contains, assert_not_contains},
+        child::Process,
+        process::{RunToEnd as _, stderr_text, stdout_text},
+        temp_dir,
+    },
+    lan::{create_lan, laptop::Laptop, net::Lan},
 };
 
 const SCRIPT: &str = "/ip4/10.99.0.1/tcp/4001";

@@ -7,8 +7,10 @@ use std::{
 
 use serde_json::Value;
 
-use super::{create_lan, start_tui};
-use crate::common::{temp_dir, terminal::key, wait::Deadline};
+use crate::{
+    common::{temp_dir, terminal::key, wait::Deadline},
+    lan::{create_lan, start_tui},
+};
 
 #[test]
 fn query_waits_for_the_peer_that_mdns_finds() {

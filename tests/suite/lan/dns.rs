@@ -1,0 +1,4 @@
+//! Peers that are known by a name.
+
+mod cluster;
+mod names;

@@ -1,0 +1,4 @@
+//! What a node says about its peers and its network.
+
+mod diagnostics;
+mod roles;
