@@ -262,6 +262,7 @@ impl Peers {
             }
         }
 
+        self.hasten_redials_if_alone(ctx);
         ctx.emit(NodeEvent::Disconnected { peer, failure });
         routing.schedule_report();
     }

@@ -156,6 +156,7 @@ impl Peers {
         // A node that finds itself behind a shared name must not be listed as an unreachable peer.
         let peer = peer.filter(|peer| *peer != ctx.local_peer_id || !self.is_dial_to_name(id));
         self.schedule_redial_after_failure(ctx, id, peer, &failure);
+        self.hasten_redials_if_alone(ctx);
         self.on_member_dial_failed(ctx, id, &failure);
         self.remembered.on_dial_failed(ctx, id);
 

@@ -14,6 +14,7 @@
 //! | A kept peer closes it because it has too many    | As for a peer that soon closes again                |
 //! | A peer says goodbye                              | None, unless it is named or a bootstrap peer        |
 //! | A peer is evicted from a small table             | After one second, because the outage may be local   |
+//! | A named peer nearby is down, and no other is up  | After at most seven seconds                         |
 
 use std::{
     collections::{BTreeMap, HashMap, HashSet},
@@ -29,7 +30,7 @@ use super::{
     dial::{classify_dial_error, dial_options, is_permanent_failure, redial_options, self_dial_failure},
 };
 use crate::{
-    dht::{ChangeCause, Direction, Failure, Multiaddr, NodeEvent, PeerId, Via, peer_id_from_address},
+    dht::{AddressScope, ChangeCause, Direction, Failure, Multiaddr, NodeEvent, PeerId, Via, peer_id_from_address},
     event::Warning,
     node::{
         Contact,
@@ -44,6 +45,8 @@ use crate::{
 
 const MIN_REDIAL_DELAY: Duration = Duration::from_secs(1);
 const MAX_REDIAL_DELAY: Duration = Duration::from_secs(5 * 60);
+/// A dial to an absent neighbor fails after three seconds, so this makes one dial every ten.
+const MAX_LONE_DELAY: Duration = Duration::from_secs(7);
 /// A connection that lasted this long was not closed for being idle.
 const STABLE_CONNECTION_AGE: Duration = Duration::from_secs(5 * 60);
 /// A peer that closes a connection sooner than this is rejecting it. rust-libp2p closes idle ones after 10 seconds.
@@ -525,6 +528,29 @@ impl Peers {
         for target in self.redials.connected_targets(peer) {
             let addresses = self.addresses(ctx, peer);
             self.redials.schedule(target, MIN_REDIAL_DELAY, addresses);
+        }
+    }
+
+    /// Shortens the wait for the named peers with a private address, if this node has no other peer. They may start
+    /// long after it, and dialing them costs nobody else anything.
+    pub(super) fn hasten_redials_if_alone(&mut self, ctx: &Context) {
+        if ctx.config.policy.is_simulated || self.connected.values().any(|peer| peer.is_server != Some(false)) {
+            return;
+        }
+        let is_private = |address: &Multiaddr| AddressScope::from_peer_address(address) != AddressScope::Public;
+        let is_named_neighbor = |(target, redial): &(&Target, &Redial)| match target {
+            Target::Bootstrap(address) => is_private(address),
+            Target::Peer(peer) => self.is_named(ctx, *peer) && redial.addresses.iter().all(is_private),
+            Target::Announced(_) => false,
+        };
+        let neighbors: Vec<Target> =
+            self.redials.entries.iter().filter(is_named_neighbor).map(|(target, _)| target.clone()).collect();
+
+        let latest = Instant::now() + MAX_LONE_DELAY;
+        for (_, redial) in self.redials.entries.iter_mut().filter(|(target, _)| neighbors.contains(target)) {
+            if let (Stage::Due(due), true) = (redial.stage, redial.is_lost()) {
+                redial.stage = Stage::Due(due.min(latest));
+            }
         }
     }
 

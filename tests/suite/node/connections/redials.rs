@@ -103,3 +103,20 @@ async fn peer_that_is_evicted_from_a_small_table_is_redialed() {
     .await;
     node.wait_for_table_size(1).await;
 }
+
+#[tokio::test]
+async fn lone_node_keeps_dialing_a_named_neighbor() {
+    let (_reservation, port) = reserve_port();
+    let absent = new_identity().public().to_peer_id();
+    let address: Multiaddr = format!("/ip4/127.0.0.1/tcp/{port}/p2p/{absent}").parse().expect("a multiaddr");
+    let mut node = NodeHarness::start_isolated(|config| config.peers = vec![address]).await;
+
+    tokio::time::pause();
+    let mut last_failure = tokio::time::Instant::now();
+    for _ in 0..100 {
+        node.events.clear();
+        node.wait_for_event(|event| matches!(event, Event::Node(NodeEvent::DialFailed { .. }))).await;
+        assert!(last_failure.elapsed() <= Duration::from_secs(10), "{:?}", last_failure.elapsed());
+        last_failure = tokio::time::Instant::now();
+    }
+}
