@@ -126,10 +126,7 @@ impl Peers {
             ctx.warn(warning);
         }
         self.check_isolation(ctx, error, &failure);
-        if matches!(failure, Failure::Ourselves | Failure::Twin) {
-            // An apparent twin may be this node at an address that it does not know.
-            self.warnings.on_dialed_itself();
-        }
+        self.warnings.on_dial_ended();
 
         for waiter in self.pending_dials.resolve(id, peer) {
             let mut answer = dial_failure_reply(&failure);

@@ -1,6 +1,9 @@
 //! Warns once about each problem with this node's setup that the behavior of peers reveals.
 
-use std::net::IpAddr;
+use std::{
+    net::IpAddr,
+    time::{Duration, Instant},
+};
 
 use libp2p::swarm::{DialError, ListenError};
 
@@ -16,6 +19,9 @@ use crate::{
     },
 };
 
+/// The listening side of a handshake may end this long after the dialing side.
+const MAX_HANDSHAKE_LAG: Duration = Duration::from_secs(3);
+
 /// Tracks which warnings have been emitted, and the observations that they depend on.
 #[derive(Default)]
 #[expect(clippy::struct_excessive_bools, reason = "the flags belong to different warnings")]
@@ -29,15 +35,15 @@ pub(super) struct WarningState {
     has_warned_of_rejection: bool,
     /// Whether the user has been told that another process uses this node's identity.
     has_warned_of_twin: bool,
-    /// Whether this node may have dialed itself, which is indistinguishable from a connection from a twin.
-    has_dialed_itself: bool,
+    /// When a dial last ended. It may have reached this node itself, which looks like a connection from a twin.
+    last_dial_ended: Option<Instant>,
     /// Whether the user has been told that the network may isolate its clients, or a neighbor has disproved it.
     is_isolation_settled: bool,
 }
 
 impl WarningState {
-    pub(super) fn on_dialed_itself(&mut self) {
-        self.has_dialed_itself = true;
+    pub(super) fn on_dial_ended(&mut self) {
+        self.last_dial_ended = Some(Instant::now());
     }
 }
 
@@ -152,7 +158,8 @@ impl Peers {
     pub(in crate::node) fn on_incoming_refused(&mut self, ctx: &mut Context, remote: &Multiaddr) {
         let Some(ip) = transport::ip_address(remote) else { return };
         let is_dialing = ctx.swarm.network_info().connection_counters().num_pending_outgoing() > 0;
-        let may_be_own_dial = listens_on_ip(ctx, ip) && (is_dialing || self.warnings.has_dialed_itself);
+        let has_just_dialed = self.warnings.last_dial_ended.is_some_and(|end| end.elapsed() < MAX_HANDSHAKE_LAG);
+        let may_be_own_dial = listens_on_ip(ctx, ip) && (is_dialing || has_just_dialed);
         if is_own_address(ctx, remote) || may_be_own_dial {
             return;
         }

@@ -4,6 +4,7 @@ use libp2p::PeerId;
 
 use crate::{
     common::{
+        assertions::assert_not_contains,
         child::Process,
         process::{RunToEnd as _, kadscope, stderr_text},
         temp_dir, test_timeout,
@@ -122,4 +123,31 @@ fn peer_found_by_mdns_is_named_when_it_takes_part() {
     let attach = || kadscope().args(["attach", &socket, "-c", "get greeting"]).run_to_end().expect("failed to attach");
     let output = poll_for(test_timeout(), || Some(attach()).filter(|output| output.status.success()));
     assert_eq!(stderr_text(&output.expect("the service should find the value")), "");
+}
+
+#[test]
+fn node_that_reaches_itself_at_the_former_address_of_a_peer_is_no_twin() {
+    let Some(lan) = create_lan(2) else { return };
+    let dirs = [temp_dir(), temp_dir()];
+    let start = |host: usize, dir: usize, options: &[&str]| {
+        let dir = dirs[dir].path().display().to_string();
+        Laptop::start(
+            &lan,
+            host,
+            &[&["--no-mdns", "--listen", "/ip4/0.0.0.0/tcp/4001", "--data", &dir], options].concat(),
+        )
+    };
+    let server = start(2, 1, &[]);
+    server.wait_for("listening");
+    let mut node = start(1, 0, &["--peer", "10.99.0.2:4001"]);
+    node.wait_for("identified");
+    node.expect("put a b", "acknowledged by 1 of 1");
+    node.process.send_line("quit");
+    node.process.finish();
+    drop(server);
+
+    let mut node = start(2, 0, &[]);
+    node.wait_for("dial_failed");
+    node.run("wait 1s");
+    assert_not_contains(&node.run("log"), "another program");
 }
