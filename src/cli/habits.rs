@@ -98,11 +98,13 @@ fn correct_ports(args: &[String]) -> Vec<String> {
     corrected
 }
 
-/// Corrects an address or a command of the prompt that stands in the place of a subcommand.
+/// Corrects an address, the `daemon` of Kubo, or a command of the prompt that stands in the place of a subcommand.
 fn correct_subcommand(args: &mut Vec<String>, word: &str) {
     let Some(start) = args.iter().position(|arg| arg == word) else { return };
     if name::parse_typed_address(word).or_else(|| name::parse_host_and_port(word)).is_some() {
         args.insert(start, "--peer".to_owned());
+    } else if word == "daemon" {
+        "serve".clone_into(&mut args[start]);
     } else if let Some(spec) = command_for_line(word) {
         let is_argument =
             |arg: &&String| !arg.starts_with("--") || spec.options.iter().any(|option| option.name == *arg);

@@ -12,6 +12,7 @@ use super::{
     spec::{arguments::ArgumentReader, command},
 };
 use crate::{
+    dht::name::{parse_host_and_port, parse_typed_address},
     format::{find_similar, sanitize_input},
     glossary,
 };
@@ -541,7 +542,11 @@ const HABITS: [(&[&str], &str); 7] = [
     (&["keys", "ls", "list", "dump", "scan"], NO_LISTING),
     (&["where", "who", "holders"], "to see which peers hold a value, use `copies KEY`"),
     (&["cancel", "abort"], "queries end by themselves, unless they are paused (type `resume`)"),
-    (&["stop", "shutdown"], "to stop a node of a demo network, use `kill NODE`; to exit, use `quit`"),
+    (
+        &["stop", "shutdown"],
+        "to stop a node of a demo network, use `kill NODE`; to exit, use `quit`. A node that you have attached to keeps \
+         running, and SIGTERM stops it",
+    ),
 ];
 
 /// Builds the error for an unknown command, with a suggestion if the intent can be guessed.
@@ -557,6 +562,8 @@ pub(super) fn unknown_command(name: &str, span: Range<usize>) -> ParseError {
         return ParseError { span, message, recommends_pages: !commands.contains(&"pause") };
     } else if let Some((_, advice)) = HABITS.iter().find(|(words, _)| words.contains(&&*name.to_ascii_lowercase())) {
         format!("unknown command {input}; {advice}")
+    } else if parse_typed_address(name).or_else(|| parse_host_and_port(name)).is_some() {
+        format!("unknown command {input}; to connect to that address, use `dial {input}`")
     } else if let Some(suggestion) = suggest(name) {
         // The commands of libp2p's example, such as PUT_PROVIDER, look nothing like their short forms.
         match find_similar(name, suggestion.names()).filter(|alias| alias.contains('_')) {

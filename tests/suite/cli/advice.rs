@@ -4,7 +4,7 @@ use kadscope_engine::command::{Context, NameMatch, free_text_warning, parse};
 
 use crate::common::{
     assertions::assert_contains,
-    process::{run_kadscope, stderr_text},
+    process::{RunToEnd as _, kadscope, run_kadscope, stderr_text},
 };
 
 fn parse_error(line: &str) -> String {
@@ -76,6 +76,12 @@ fn familiar_words_lead_to_their_commands() {
         Ok("get a".to_owned())
     );
     assert_contains(&parse_error("whoami"), "use `id`");
+    for address in ["192.168.1.7:4001", "laptop.local:4001", "/ip4/192.168.1.7/tcp/4001"] {
+        assert_contains(&parse_error(address), &format!("use `dial {address}`"));
+    }
+    assert_contains(&parse_error("shutdown"), "attached to keeps running, and SIGTERM stops it");
+    let daemon = kadscope().args(["daemon", "--no-mdns"]).run_to_end().expect("failed to run kadscope");
+    assert_contains(&stderr_text(&daemon), "run `kadscope serve --no-mdns`");
     assert_contains(&parse_error("bootstrap laptop:4001"), "use `dial ADDRESS`");
     assert_contains(
         &free_text_warning("put code 1234 --ttl 10s").expect("a warning"),
@@ -92,7 +98,7 @@ fn familiar_words_lead_to_their_commands() {
 fn suggested_command_stores_the_same_bytes() {
     use kadscope_engine::dht::hex;
 
-    use crate::common::process::{KADSCOPE_BIN, RunToEnd as _, clean_command};
+    use crate::common::process::{KADSCOPE_BIN, clean_command};
 
     const PIECES: [&str; 24] = [
         "a",
