@@ -15,12 +15,12 @@ use std::{
 
 use libp2p::identity::Keypair;
 
-use kadscope_engine::{encoding, format::describe_io_error};
+use kadscope_engine::{encoding, files::describe_access_error, format::describe_io_error};
 
 /// An error while loading or creating an identity file.
 #[derive(Debug, thiserror::Error)]
 pub enum Error {
-    #[error("cannot read the identity file {}: {}", path.display(), describe_io_error(source))]
+    #[error("cannot read the identity file {}: {}", path.display(), describe_access_error(path, source))]
     Read { path: PathBuf, source: io::Error },
     #[error("the identity file {} is empty; delete it to generate a new key", path.display())]
     Empty { path: PathBuf },

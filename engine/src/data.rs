@@ -52,6 +52,13 @@ pub use replaced::ReplacedValues;
 pub enum Error {
     #[error("cannot use the data directory {}: {}", path.display(), describe_io_error(source))]
     Io { path: PathBuf, source: io::Error },
+    #[error(
+        "cannot use the data directory {}: {}: {}",
+        path.parent().unwrap_or(path).display(),
+        path.file_name().unwrap_or_default().display(),
+        files::describe_access_error(path, source)
+    )]
+    File { path: PathBuf, source: io::Error },
     #[error("{} is UTF-16 without a byte order mark; save the file as UTF-8", .0.display())]
     NotUtf8(PathBuf),
     #[error("{}", lock::in_use_message(dir, owner.as_ref()))]

@@ -3,6 +3,8 @@
 //! A regular file is replaced by writing a temporary file next to it and renaming that. Symbolic links are followed
 //! rather than replaced, and devices and pipes are written to directly.
 
+mod owner;
+
 use std::{
     env,
     fs::{self, File, Metadata, OpenOptions},
@@ -12,6 +14,10 @@ use std::{
     thread,
     time::{Duration, Instant},
 };
+
+pub use owner::describe_access_error;
+#[cfg(unix)]
+pub(crate) use owner::owner_name;
 
 /// The mode of an ordinary new file, before the umask is applied.
 pub const DEFAULT_FILE_MODE: u32 = 0o666;

@@ -23,7 +23,7 @@
 //! | [`testing`] | dht | helpers for tests, which may import it from any module |
 //! | [`event`] | format dht | the events that a node or a session reports, with their payloads |
 //! | [`glossary`] | | definitions of the terms used in the interface |
-//! | [`files`] | | resolves paths, and writes files without overwriting existing data |
+//! | [`files`] | format | resolves paths, and writes files without overwriting existing data |
 //! | [`command`] | format dht event glossary files | the command language and its parser, including keys and peer names |
 //! | [`time_of_day`] | | wall-clock time |
 //! | [`encoding`] | format dht | reads text files in the forms that common editors produce |

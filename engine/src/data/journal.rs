@@ -196,7 +196,7 @@ pub(super) fn load(path: &Path) -> Result<Option<JournalContents>, Error> {
         Ok(None) => Err(Error::NewerVersion(path.to_owned())),
         Err(error) if error.kind() == ErrorKind::NotFound => Ok(None),
         Err(source) if source.kind() == ErrorKind::InvalidData => Err(Error::NotUtf8(path.to_owned())),
-        Err(source) => Err(Error::Io { path: path.parent().unwrap_or(path).to_owned(), source }),
+        Err(source) => Err(Error::File { path: path.to_owned(), source }),
     }
 }
 

@@ -52,16 +52,15 @@ impl LockedDir {
         network: Network,
         lock_file: LockFn,
     ) -> Result<Self, Error> {
-        let io_error = |source| Error::Io { path: dir.to_owned(), source };
         let path = dir.join(LOCK_FILE);
         if lock::has_other_contents(&path) && layout::journals(dir).next().is_none() {
             return Err(Error::ForeignLock(path));
         }
 
-        create_private_dir(dir).map_err(io_error)?;
+        create_private_dir(dir).map_err(|source| Error::Io { path: dir.to_owned(), source })?;
         let lock = DirLock::acquire(&path, owner, lock_file).map_err(|error| match error {
             LockError::Held(owner) => Error::InUse { dir: dir.to_owned(), owner },
-            LockError::Io(source) => io_error(source),
+            LockError::Io(source) => Error::File { path, source },
         })?;
         Ok(Self { dir: dir.to_owned(), network, lock })
     }

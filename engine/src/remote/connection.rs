@@ -1,7 +1,5 @@
 //! A connection to a node in another process, through a Unix socket or the pipes of a child process.
 
-#[cfg(unix)]
-use std::fs;
 use std::{
     io::{self, BufRead as _, BufReader, Read as _, Write},
     path::Path,
@@ -250,34 +248,11 @@ fn diagnose_connect_error(path: &Path, error: io::Error) -> OpenError {
         return OpenError::OtherInstances(format_attach_commands(&others));
     }
     if error.kind() == io::ErrorKind::PermissionDenied
-        && let Some(owner) = owner_name(path)
+        && let Some(owner) = crate::files::owner_name(path)
     {
         return OpenError::OwnedByOtherUser(owner);
     }
     OpenError::NotConnected(error)
-}
-
-/// Returns the name of the user who owns `path` or, if it is not accessible, its nearest accessible ancestor.
-#[cfg(unix)]
-fn owner_name(path: &Path) -> Option<String> {
-    use std::os::unix::fs::MetadataExt as _;
-
-    let metadata = path.ancestors().find_map(|ancestor| fs::metadata(ancestor).ok())?;
-    let uid = metadata.uid().to_string();
-
-    // Each line has the form `NAME:PASSWORD:UID:…`.
-    let passwd = fs::read_to_string("/etc/passwd").unwrap_or_default();
-    for entry in passwd.lines() {
-        let fields: Vec<_> = entry.split(':').collect();
-        if let [name, _, entry_uid, ..] = fields[..]
-            && entry_uid == uid
-        {
-            return Some(name.to_owned());
-        }
-    }
-
-    // The dynamic users of systemd are not listed in the file.
-    Some(uid)
 }
 
 fn spawn_child(command_line: &[String]) -> Result<Connection, OpenError> {

@@ -199,6 +199,27 @@ fn file_in_read_only_directory_can_be_written() {
 }
 
 #[test]
+fn file_left_by_a_start_as_root_is_named_with_its_owner() {
+    let dir = tempfile::tempdir().expect("failed to create a temp dir");
+    if chown(dir.path(), Some(NOBODY_ID), Some(NOBODY_ID)).is_err() {
+        report_skipped("only root can act as another user");
+        return;
+    }
+    let data = dir.path().display().to_string();
+    let command = || kadscope_command(&[&LOOPBACK_ARGS[..], &["--data", &data]].concat(), &["id"]);
+    assert!(command().run_to_end().expect("failed to run kadscope").status.success());
+
+    for file in ["lock", "records.jsonl", "identity"] {
+        let Ok(output) = command().uid(NOBODY_ID).gid(NOBODY_ID).current_dir("/").run_to_end() else {
+            report_skipped("another user cannot run the program");
+            return;
+        };
+        assert_contains(&combined_output(&output), &format!("{file}: Permission denied. It belongs to root"));
+        chown(dir.path().join(file), Some(NOBODY_ID), Some(NOBODY_ID)).expect("root can give a file away");
+    }
+}
+
+#[test]
 fn full_disk_leaves_old_contents_intact() {
     if !is_linux("mount namespaces") {
         return;
