@@ -15,10 +15,13 @@ use super::net::HELPER_ENV_VAR;
 #[test]
 fn helper_process() {
     let Some(helper) = env::var_os(HELPER_ENV_VAR) else { return };
+    let runtime = || tokio::runtime::Runtime::new().expect("a runtime starts");
     match helper.to_string_lossy().as_ref() {
-        "foreign" => tokio::runtime::Runtime::new().expect("a runtime starts").block_on(kv_store_peer::run()),
+        "foreign" => runtime().block_on(kv_store_peer::run()),
         "announcer" => announcer::run(),
-        "ipfs" => tokio::runtime::Runtime::new().expect("a runtime starts").block_on(ipfs_node::run()),
+        "ipfs" => runtime().block_on(ipfs_node::run("ipfs".to_owned())),
+        // Its identify message is too large to be read.
+        "unreadable-ipfs" => runtime().block_on(ipfs_node::run("x".repeat(10_000))),
         "names" => name_server::run(),
         "old" => legacy_mdns::run(),
         "router" => router::run(),

@@ -35,6 +35,9 @@ pub(in crate::node) fn has_address(address: IpAddr) -> bool {
 /// Returns whether `address` is in the subnet of one of this machine's interfaces.
 pub(in crate::node) fn is_in_own_subnet(address: IpAddr) -> bool {
     if_addrs::get_if_addrs().unwrap_or_default().iter().any(|interface| match (&interface.addr, address) {
+        // The netmask is unknown.
+        (IfAddr::V4(own), _) if own.netmask.is_unspecified() => false,
+        (IfAddr::V6(own), _) if own.netmask.is_unspecified() => false,
         (IfAddr::V4(own), IpAddr::V4(address)) => own.ip & own.netmask == address & own.netmask,
         (IfAddr::V6(own), IpAddr::V6(address)) => own.ip & own.netmask == address & own.netmask,
         _ => false,

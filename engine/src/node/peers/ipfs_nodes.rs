@@ -5,7 +5,10 @@
 
 use std::collections::{HashMap, HashSet};
 
-use libp2p::{identify, swarm::ConnectionId};
+use libp2p::{
+    identify,
+    swarm::{ConnectionId, StreamUpgradeError},
+};
 
 use super::Peers;
 use crate::{
@@ -29,7 +32,10 @@ impl Peers {
         let (peer, connection, info) = match event {
             _ if !ctx.config.screens_ipfs_nodes() => return,
             identify::Event::Received { peer_id, connection_id, info } => (*peer_id, *connection_id, info),
-            identify::Event::Error { peer_id, .. } if !self.ipfs_nodes.excluded.contains_key(peer_id) => {
+            // After any other error, the peer may yet identify itself. If it does not, its connection's timer admits it.
+            identify::Event::Error { peer_id, error: StreamUpgradeError::NegotiationFailed, .. }
+                if !self.ipfs_nodes.excluded.contains_key(peer_id) =>
+            {
                 ctx.kademlia_mut().set_verdict(*peer_id, Verdict::Admitted);
                 return;
             }

@@ -18,7 +18,7 @@ struct Behaviour {
     mdns: mdns::tokio::Behaviour,
 }
 
-pub(super) async fn run() {
+pub(super) async fn run(agent: String) {
     let mut swarm = SwarmBuilder::with_new_identity()
         .with_tokio()
         .with_tcp(tcp::Config::default(), noise::Config::new, yamux::Config::default)
@@ -30,7 +30,8 @@ pub(super) async fn run() {
                 kad.set_mode(Some(kad::Mode::Server));
                 kad
             });
-            let identify = identify::Behaviour::new(identify::Config::new("ipfs/0.1.0".to_owned(), key.public()));
+            let identify = identify::Config::new("ipfs/0.1.0".to_owned(), key.public()).with_agent_version(agent);
+            let identify = identify::Behaviour::new(identify);
             Ok(Behaviour { public, lan, identify, mdns: mdns::tokio::Behaviour::new(mdns::Config::default(), id)? })
         })
         .expect("the behaviour is set up")

@@ -14,6 +14,8 @@ use crate::{
     lan::{Laptop, create_lan, net::Lan, start_tui},
 };
 
+const REFUSAL: &str = "is outside the local network";
+
 /// Runs a script on a host, and returns whether it succeeded, and its output.
 fn run_script(lan: &Lan, host: usize, options: &[&str], commands: &[&str]) -> (bool, String) {
     let output = lan.kadscope_command(host).arg("run").args(options).args(command_args(commands)).run_to_end();
@@ -63,7 +65,6 @@ fn script_waits_for_a_named_peer_that_starts_later() {
 
 #[test]
 fn dial_leaves_the_local_network_only_on_request() {
-    const REFUSAL: &str = "is outside the local network";
     let Some(lan) = Lan::new(&["5.0.0.1/24", "5.0.0.2/24"].map(String::from)) else { return };
     lan.run_ip(2, &["addr", "add", "5.1.0.2/24", "dev", "lan"]);
     lan.run_ip(1, &["route", "add", "5.1.0.0/24", "via", "5.0.0.2"]);
@@ -136,4 +137,26 @@ fn ipfs_server_nearby_receives_no_value_until_it_is_dialed() {
 
     laptop.expect("dial 10.99.0.3:4001", "connected to");
     laptop.expect("closest a", "2 found");
+}
+
+#[test]
+fn peer_whose_identify_fails_is_asked_only_after_the_timer() {
+    let Some(lan) = create_lan(2) else { return };
+    let ipfs_node = lan.start_helper(2, "unreadable-ipfs");
+    ipfs_node.wait_for("Listening in");
+    let mut laptop = Laptop::start(&lan, 1, &["--slow-after", "off"]);
+    let time = |event: serde_json::Value| event["t"].as_f64().expect("an event has a time");
+
+    let connected = laptop.wait_for("connected");
+    laptop.run(&format!("add {} /ip4/10.99.0.2/tcp/4001", connected["peer"].as_str().expect("a peer ID")));
+    laptop.process.send_line("closest a");
+    let delay = time(laptop.wait_for_line(r#""phase":"answered""#)) - time(connected);
+    assert!(delay > 4.0, "asked after {delay} s");
+}
+
+#[test]
+fn interface_without_a_netmask_makes_no_address_local() {
+    let Some(lan) = create_lan(1) else { return };
+    lan.run_ip(1, &["addr", "add", "10.98.0.1/0", "dev", "lan"]);
+    Laptop::start(&lan, 1, &[]).expect("dial 5.1.0.2:4001", REFUSAL);
 }
