@@ -4,7 +4,6 @@
 //! publisher (field 666) and the TTL (field 777).
 
 use libp2p::kad::{KadPeer, Record};
-use prost::encoding::encoded_len_varint;
 
 use crate::dht::Key;
 
@@ -37,7 +36,7 @@ const ENUM_FIELD_SIZE: usize = 2;
 /// Returns the size of a `PUT_VALUE` request for the given record.
 pub(super) fn put_value_size(key: &Key, value: &[u8], ttl_secs: u64) -> usize {
     let key_size = field_size(key.bytes().len());
-    let ttl_size = LONG_TAG_SIZE + encoded_len_varint(ttl_secs);
+    let ttl_size = LONG_TAG_SIZE + varint_size(ttl_secs);
     let record_size = key_size + field_size(value.len()) + PUBLISHER_FIELD_SIZE + ttl_size;
     key_size + field_size(record_size)
 }
@@ -52,7 +51,7 @@ pub(super) fn max_request_size(key: &Key) -> usize {
 /// the addresses of the closer peers.
 pub(super) fn get_value_response_size(record: &Record, closer_peers: &[KadPeer]) -> usize {
     let publisher_size = if record.publisher.is_some() { PUBLISHER_FIELD_SIZE } else { 0 };
-    let ttl_size = if record.expires.is_some() { LONG_TAG_SIZE + encoded_len_varint(u64::from(u32::MAX)) } else { 0 };
+    let ttl_size = if record.expires.is_some() { LONG_TAG_SIZE + varint_size(u32::MAX.into()) } else { 0 };
     let record_size =
         field_size(record.key.as_ref().len()) + field_size(record.value.len()) + publisher_size + ttl_size;
     let peers_size: usize = closer_peers.iter().map(|peer| field_size(peer_size(peer))).sum();
@@ -66,5 +65,10 @@ fn peer_size(peer: &KadPeer) -> usize {
 
 /// Returns the size of a length-delimited field, including its tag and length prefix. Empty fields are not encoded.
 fn field_size(len: usize) -> usize {
-    if len == 0 { 0 } else { 1 + encoded_len_varint(len as u64) + len }
+    if len == 0 { 0 } else { 1 + prost::length_delimiter_len(len) + len }
+}
+
+/// A length is encoded like any other number.
+fn varint_size(number: u64) -> usize {
+    prost::length_delimiter_len(usize::try_from(number).unwrap_or(usize::MAX))
 }
