@@ -69,7 +69,7 @@ async fn run_without_query(node: &mut NodeHarness, line: &str) -> event::Command
 /// Dials an address that must be unreachable. Returns the failure and the message shown for it.
 pub(crate) async fn failing_dial(node: &mut NodeHarness, address: &str) -> (Failure, String) {
     let result = run_without_query(node, &format!("dial {address}")).await;
-    (result.failure.expect("the dial should fail"), result.text.into())
+    (result.failure.unwrap_or_else(|| panic!("the dial to {address} should fail: {}", result.text)), result.text.into())
 }
 
 async fn assert_refused(node: &mut NodeHarness, line: &str, expected: &str) {
