@@ -1,5 +1,7 @@
 //! Advice on how to find peers, shown while this node has none.
 
+use std::time::Duration;
+
 use ratatui::{
     style::Style,
     text::{Line, Span},
@@ -9,9 +11,12 @@ use crate::view::{
     Scene,
     widgets::{line, prose::Prose, text},
 };
+use kadscope_engine::dht::Timestamp;
 
 const INDENT: &str = "  ";
 const COLUMN_GAP: usize = 2;
+/// By this time, mDNS has asked several times.
+const MAX_SILENCE: Duration = Duration::from_secs(20);
 
 /// Returns the shell command that would give this node its first peer.
 pub(crate) fn second_node_command(scene: &Scene) -> Option<String> {
@@ -41,7 +46,17 @@ pub(super) fn advice(scene: &Scene, second_node: &str, width: usize) -> Vec<Line
             lines.extend(text::wrap_escaped(purpose, width));
         }
     }
+    if may_lack_multicast(scene) {
+        let advice = Prose::new("Type `dial ADDRESS` if this network blocks multicast.");
+        lines.extend(advice.wrap(scene, scene.theme.strong, width));
+    }
     lines
+}
+
+fn may_lack_multicast(scene: &Scene) -> bool {
+    let mdns = &scene.state.mdns;
+    let last_heard: Option<Timestamp> = mdns.announcements.values().map(|announcement| announcement.received_at).max();
+    mdns.loopback.is_none() && scene.now.since(last_heard.unwrap_or_default()) >= MAX_SILENCE
 }
 
 fn headline(scene: &Scene, width: usize) -> String {

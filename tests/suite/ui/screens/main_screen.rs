@@ -238,6 +238,13 @@ fn routine_queries_leave_typed_ones_in_the_list() {
 }
 
 #[test]
+fn lone_node_offers_dial_once_it_has_heard_nobody_for_a_while() {
+    let after = |seconds: u64| World { now: Duration::from_secs(seconds).into(), ..World::real(true) };
+    assert_hides(&after(19).screen(120, 36), "multicast");
+    assert_shows(&after(20).screen(120, 36), "Type dial ADDRESS if this network blocks multicast.");
+}
+
+#[test]
 fn lone_node_looks_for_peers_and_logs_each_discovery_once() {
     let mut world = World::real(true);
     assert_shows(&world.screen(120, 36), "No other node yet");
