@@ -399,7 +399,8 @@ impl Options {
         let mut node = self.into_node_config(Keypair::generate_ed25519());
         let data = folder.map(|folder| node.open_data(&folder, user, options)).transpose()?;
 
-        if let Some(path) = key_path.or_else(|| Some(data?.lock().identity_path())) {
+        node.folder_identity = data.filter(|_| key_path.is_none()).map(|data| data.lock().identity_path());
+        if let Some(path) = key_path.or(node.folder_identity.clone()) {
             node.identity = identity::load_or_create(&path)?;
             if identity::is_world_readable(&path) {
                 node.warnings.push(Warning::KeyReadable { file: path.display().to_string() });

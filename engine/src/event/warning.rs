@@ -71,10 +71,10 @@ pub enum Warning {
     EcdsaIdentity,
     /// Another program on the local network has this node's identity.
     #[error(
-        "another program at {at} has the same peer ID as this node, so peers cannot tell them apart; use a separate \
-         --identity file for each"
+        "another program at {at} has the same peer ID as this node, so peers cannot tell them apart; {}",
+        advise_on_twin(.folder_identity.as_deref())
     )]
-    Twin { at: String },
+    Twin { at: String, folder_identity: Option<String> },
     /// mDNS messages cannot be received.
     #[error("{}", describe_mdns_error(.at.as_deref(), .reason))]
     MdnsDeaf {
@@ -330,6 +330,13 @@ fn describe_missed_handover(count: usize, has_peers: bool) -> String {
     }
 }
 
+fn advise_on_twin(folder_identity: Option<&str>) -> String {
+    match folder_identity {
+        Some(file) => format!("if this node's --data folder is a copy, stop the node and delete {file}"),
+        None => "use a separate --identity file for each".to_owned(),
+    }
+}
+
 fn describe_mdns_error(interface: Option<&str>, reason: &str) -> String {
     match interface {
         Some(interface) => format!("cannot receive mDNS on {interface}: {reason}"),
@@ -380,7 +387,7 @@ impl Warning {
             Self::ReturnsNoPeers(peer()),
             Self::SeenElsewhere { by: peer(), at: "5.6.7.8".to_owned() },
             Self::EcdsaIdentity,
-            Self::Twin { at: "10.0.0.9".to_owned() },
+            Self::Twin { at: "10.0.0.9".to_owned(), folder_identity: None },
             Self::MdnsDeaf { at: None, reason: reason() },
             Self::ListenerFailed(reason()),
             Self::ListenerClosed(reason()),

@@ -1,6 +1,13 @@
 //! The configuration of a node.
 
-use std::{collections::HashSet, fmt, path::Path, sync::Arc, time::Duration};
+use std::{
+    collections::HashSet,
+    fmt,
+    net::IpAddr,
+    path::{Path, PathBuf},
+    sync::Arc,
+    time::Duration,
+};
 
 use libp2p::{Multiaddr, identity::Keypair};
 use parking_lot::Mutex;
@@ -67,6 +74,8 @@ pub struct DataOptions {
 #[expect(clippy::struct_excessive_bools, reason = "the settings are independent")]
 pub struct Config {
     pub identity: Keypair,
+    /// The file in the data directory from which `identity` was loaded.
+    pub folder_identity: Option<PathBuf>,
     /// The addresses to listen on: IP addresses, or a memory port in a demo network.
     pub listen: Vec<Multiaddr>,
     /// The peers to dial at startup.
@@ -142,6 +151,7 @@ impl Config {
     pub fn new(identity: Keypair) -> Self {
         Self {
             identity,
+            folder_identity: None,
             listen: Vec::new(),
             peers: Vec::new(),
             network_peers: Vec::new(),
@@ -273,6 +283,12 @@ impl Config {
     /// Returns how often this node's provider records are sent again.
     pub(super) fn reprovide_interval(&self) -> Duration {
         self.republish_interval.min(REPROVIDE_INTERVAL)
+    }
+
+    /// Returns the warning about another program that has this node's identity.
+    pub(super) fn twin_warning(&self, at: IpAddr) -> Warning {
+        let folder_identity = self.folder_identity.as_ref().map(|file| file.display().to_string());
+        Warning::Twin { at: at.to_string(), folder_identity }
     }
 
     /// Returns the events for the settings that the session information lacks.

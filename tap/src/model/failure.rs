@@ -232,7 +232,7 @@ impl fmt::Display for Failure {
             Self::Ourselves => "the target is this node itself",
             Self::Twin => {
                 "same peer ID as this node; either this node dialed itself, or another program uses the same \
-                 --identity file"
+                 --identity file or a copy of its --data folder"
             }
             Self::GivenUp => "the attempt was canceled",
             Self::Denied => "connection limit reached",

@@ -166,7 +166,7 @@ impl Peers {
 
         if !self.warnings.has_warned_of_twin {
             self.warnings.has_warned_of_twin = true;
-            ctx.warn(Warning::Twin { at: ip.to_string() });
+            ctx.warn(ctx.config.twin_warning(ip));
         }
     }
 }

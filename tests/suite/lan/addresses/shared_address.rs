@@ -1,5 +1,7 @@
 //! Tests with hosts that share an address and a port. For example, every machine with Docker has 172.17.0.1.
 
+use std::fs;
+
 use libp2p::PeerId;
 
 use crate::{
@@ -150,4 +152,17 @@ fn node_that_reaches_itself_at_the_former_address_of_a_peer_is_no_twin() {
     node.wait_for("dial_failed");
     node.run("wait 1s");
     assert_not_contains(&node.run("log"), "another program");
+}
+
+#[test]
+fn twin_from_a_copied_folder_is_told_which_file_to_delete() {
+    let Some(lan) = create_lan(2) else { return };
+    let dirs = [temp_dir(), temp_dir()];
+    let [original, copy] = dirs.each_ref().map(|dir| dir.path().display().to_string());
+    let first = Laptop::start(&lan, 1, &["--data", &original]);
+    first.wait_for("listening");
+    fs::copy(dirs[0].path().join("identity"), dirs[1].path().join("identity")).expect("the node has saved its key");
+
+    let twin = Laptop::start(&lan, 2, &["--data", &copy]);
+    twin.wait_for_line(&format!("stop the node and delete {copy}/identity"));
 }

@@ -218,7 +218,10 @@ async fn duplicate_identity_is_reported_on_both_sides() {
     assert_eq!(failure, Failure::Twin, "{output}");
 
     let notice = listener.wait_for_event(|event| matches!(event, Event::Notice { .. })).await;
-    assert!(matches!(notice, Event::Notice { warning: Warning::Twin { ref at } } if at == "127.0.0.1"), "{notice:?}");
+    assert!(
+        matches!(notice, Event::Notice { warning: Warning::Twin { ref at, .. } } if at == "127.0.0.1"),
+        "{notice:?}"
+    );
 }
 
 /// Starts a network of honest nodes and one scripted peer.

@@ -30,7 +30,7 @@ impl Peers {
             }
             MdnsEvent::Forgotten(peer) => ctx.emit(Event::PeerForgotten { peer }),
             MdnsEvent::Report(report) => ctx.emit(Event::Mdns(report)),
-            MdnsEvent::DuplicateIdentity(address) => ctx.warn(Warning::Twin { at: address.to_string() }),
+            MdnsEvent::DuplicateIdentity(address) => ctx.warn(ctx.config.twin_warning(address.into())),
             MdnsEvent::Blocked => {
                 if ctx.swarm.listeners().any(is_reachable_from_outside) {
                     ctx.warn(Warning::MdnsBlocked);
