@@ -42,7 +42,7 @@ use std::{hash::Hash, net::IpAddr, num::NonZeroUsize, time::SystemTime};
 
 use crate::{
     dht::{IdSpace, KEY_BITS, Multiaddr, PeerId, Position, QueryId, SessionInfo, Timestamp},
-    event::{AddressCheck, MdnsOffReason, Quorum},
+    event::{AddressCheck, MdnsOffReason, Quorum, SelectedNetwork},
 };
 use crawl::CrawlHistory;
 pub use history::HistoryStart;
@@ -82,6 +82,8 @@ pub struct State {
     pub swarm_key_fingerprint: Option<String>,
     /// This is `None` until a regular node has reported any bytes.
     pub traffic: Option<traffic::TrafficReport>,
+    /// The network that was selected with `--network`.
+    pub network: Option<SelectedNetwork>,
     /// Whether the network refuses values of the user's own choosing, as IPFS does.
     pub stores_only_signed_values: bool,
     /// The name that the user has given this node.
@@ -163,6 +165,7 @@ impl State {
             reachability: Vec::new(),
             swarm_key_fingerprint: None,
             traffic: None,
+            network: None,
             stores_only_signed_values: false,
             name: None,
             turnover: TurnoverLog::default(),

@@ -31,7 +31,7 @@ use kadscope_engine::{
     data::LockOwner,
     demo::{self, ChosenIds, IdsError},
     dht::{MAX_K, Multiaddr, agent},
-    event::Warning,
+    event::{SelectedNetwork, Warning},
     format::{escape_unsafe_chars, find_similar},
     node::{self, MdnsChoice, SlowAfter, discovery::choose_discovery, lan_address},
     session,
@@ -518,7 +518,9 @@ impl Options {
             warnings: self.certificate_files.expiry_warning().into_iter().collect(),
             record_rules: network.as_ref().map_or(defaults.record_rules, |network| network.records),
             mode: mode.unwrap_or(defaults.mode),
-            network_name: network.as_ref().map(|network| network.name.clone()),
+            network: network
+                .as_ref()
+                .map(|network| SelectedNetwork { name: network.name.clone(), protocol: network.protocol.clone() }),
             protocol: self.protocol.or(network.map(|network| network.protocol)).unwrap_or(defaults.protocol),
             k,
             alpha: self.alpha.unwrap_or(default_alpha.min(k)),

@@ -25,7 +25,7 @@ use crate::{
         ALPHA, AddressScope, MAX_K, Mode, NodeEvent, PROTOCOL, PeerId, RECORD_TTL, REPLICATION_INTERVAL,
         REPROVIDE_INTERVAL, REPUBLISH, SessionInfo,
     },
-    event::{DataWarning, Event, MdnsOffReason, Warning},
+    event::{DataWarning, Event, MdnsOffReason, SelectedNetwork, Warning},
 };
 
 /// Which records the nodes of a network accept.
@@ -86,8 +86,8 @@ pub struct Config {
     /// Additional addresses to announce as external, regardless of the listen addresses.
     pub external: Vec<Multiaddr>,
     pub security: Security,
-    /// The name of the network that was selected with `--network`.
-    pub network_name: Option<String>,
+    /// The network that was selected with `--network`.
+    pub network: Option<SelectedNetwork>,
     /// The name that the node tells its peers.
     pub name: Option<String>,
     /// The name of the Kademlia protocol.
@@ -157,7 +157,7 @@ impl Config {
             network_peers: Vec::new(),
             external: Vec::new(),
             security: Security::default(),
-            network_name: None,
+            network: None,
             name: None,
             protocol: PROTOCOL.to_owned(),
             mode: ModeChoice::Server,
@@ -243,7 +243,8 @@ impl Config {
         options: DataOptions,
     ) -> Result<SharedDataDir, data::Error> {
         let fingerprint = self.security.swarm_key.as_ref().map(SwarmKey::fingerprint);
-        let mut network = Network::new(self.network_name.as_deref(), &self.protocol, fingerprint.as_deref());
+        let name = self.network.as_ref().map(|network| network.name.as_str());
+        let mut network = Network::new(name, &self.protocol, fingerprint.as_deref());
         network.is_public = self.is_public;
         let locked = LockedDir::new(dir, owner, network)?;
 
@@ -297,9 +298,10 @@ impl Config {
         let name = self.name.clone().map(|name| Event::Named { name });
         let external = (!self.external.is_empty())
             .then(|| NodeEvent::ExternalAddresses { addresses: self.external.clone() }.into());
+        let network = self.network.clone().map(Event::Network);
         let rules = (self.record_rules == RecordRules::Ipfs).then_some(Event::SignedValuesOnly);
         let mdns = self.mdns.off_reason().map(|reason| Event::MdnsOff { reason });
-        [swarm_key, name, external, rules, mdns].into_iter().flatten().collect()
+        [swarm_key, name, external, network, rules, mdns].into_iter().flatten().collect()
     }
 
     /// Returns the session information that the node emits at startup.

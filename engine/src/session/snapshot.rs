@@ -89,6 +89,7 @@ fn push_local_node_events(state: &State, now: Timestamp, events: &mut Vec<Event>
     if let Some(fingerprint) = &state.swarm_key_fingerprint {
         events.push(Event::SwarmKey { fingerprint: fingerprint.clone() });
     }
+    events.extend(state.network.clone().map(Event::Network));
     events.extend(state.stores_only_signed_values.then_some(Event::SignedValuesOnly));
     events.extend(state.mdns_off_reason.map(|reason| Event::MdnsOff { reason }));
     events.extend(state.traffic.map(|report| Event::Traffic(report.totals)));

@@ -64,6 +64,23 @@ fn script_waits_for_a_named_peer_that_starts_later() {
 }
 
 #[test]
+fn node_without_mdns_offers_a_command_that_joins_only_its_network() {
+    let Some(lan) = create_lan(1) else { return };
+    let cases: [&[&str]; 4] = [
+        &[],
+        &["--network", "ipfs-lan"],
+        &["--protocol", "/lab/kad/1"],
+        &["--network", "ipfs-lan", "--protocol", "/lab/kad/1"],
+    ];
+    for (port, options) in (4001..).zip(cases) {
+        let listen = format!("/ip4/0.0.0.0/tcp/{port}");
+        let mut explorer = start_tui(&lan, 1, &[&["--no-mdns", "--listen", &listen], options].concat());
+        explorer.wait_for(&format!("10.99.0.1:{port}"));
+        explorer.run("id", &format!("kadscope --peer 10.99.0.1:{port} {}", options.join(" ")));
+    }
+}
+
+#[test]
 fn dial_leaves_the_local_network_only_on_request() {
     let Some(lan) = Lan::new(&["5.0.0.1/24", "5.0.0.2/24"].map(String::from)) else { return };
     lan.run_ip(2, &["addr", "add", "5.1.0.2/24", "dev", "lan"]);

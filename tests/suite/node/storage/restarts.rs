@@ -11,7 +11,7 @@ use kadscope_engine::{
     command::ModeChoice,
     data::{LockOwner, SharedDataDir},
     dht::{Failure, Kind, Multiaddr, NodeEvent, RECORD_TTL, Version},
-    event::Event,
+    event::{Event, SelectedNetwork},
     node::{Config, DataOptions},
     state::{State, notices::NoticeKind},
 };
@@ -255,7 +255,7 @@ async fn other_network_neither_uses_nor_overwrites_what_was_saved() {
 
     let changes: [fn(&mut Config); 3] = [
         |config| config.protocol = "/other/kad/1.0.0".to_owned(),
-        |config| config.network_name = Some("other".to_owned()),
+        |config| config.network = Some(SelectedNetwork { name: "other".to_owned(), protocol: config.protocol.clone() }),
         |config| config.security.swarm_key = include_str!("../../../keys/swarm.key").parse().ok(),
     ];
     for change in changes {

@@ -170,7 +170,7 @@ fn name_completes_to_an_id_but_selects_no_peer() {
 
 #[test]
 fn id_starts_with_what_a_friend_can_type() {
-    let mut world = World::new(SessionInfo::new(id(0)));
+    let mut world = World::new(SessionInfo { mdns: true, ..SessionInfo::new(id(0)) });
     for address in ["127.0.0.1/tcp/4001", "172.17.0.1/tcp/4001", "192.168.1.7/udp/4001/quic-v1", "192.168.1.7/tcp/4001"]
     {
         world.apply(0.0, NodeEvent::Listening { address: multiaddr(&format!("/ip4/{address}")) });

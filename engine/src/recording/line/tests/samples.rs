@@ -151,6 +151,8 @@ fn miscellaneous_events() -> Vec<Event> {
         events.push(Event::SendCanceled { key: key(), kind });
     }
     events.extend(lecture_captions().map(|caption| Event::Caption(caption.into())));
+    let network = crate::event::SelectedNetwork { name: "ipfs".to_owned(), protocol: "/ipfs/kad/1.0.0".to_owned() };
+    events.push(Event::Network(network));
     events.push(Event::SignedValuesOnly);
     events.push(Event::NoPeerReached { query: QUERY_ID });
     events.push(Event::WatchStarted { key: key() });

@@ -134,18 +134,27 @@ impl State {
         let is_on_loopback = !self.listen_addresses.is_empty() && self.listen_addresses.iter().all(is_loopback);
         let is_local = self.mdns.loopback.is_some();
         let is_cut_off = (is_on_loopback || self.mdns.is_blocked) && !is_local;
-        if !self.session.mdns || self.session.is_demo() || is_cut_off {
-            return None;
-        }
+        let can_be_found = self.session.mdns && !self.session.is_demo() && !is_cut_off;
+        can_be_found.then(|| self.with_network_options("kadscope"))
+    }
 
-        let mut words = vec!["kadscope".to_owned()];
-        if self.session.protocol != PROTOCOL {
-            words.push(options_to_join(&self.session.protocol));
+    /// Appends to a shell command the options that select this node's network.
+    pub fn with_network_options(&self, command: &str) -> String {
+        let mut words = vec![command.to_owned()];
+        let protocol = &self.session.protocol;
+        match &self.network {
+            Some(network) => {
+                words.push(format!("--network {}", sanitize_message(&network.name)));
+                words.extend(
+                    (network.protocol != *protocol).then(|| format!("--protocol {}", sanitize_message(protocol))),
+                );
+            }
+            None => words.extend((protocol != PROTOCOL).then(|| options_to_join(protocol))),
         }
         if self.swarm_key_fingerprint.is_some() {
             words.push("--swarm-key FILE".to_owned());
         }
-        Some(words.join(" "))
+        words.join(" ")
     }
 
     /// Says what has become of the known servers, if all of them are gone.

@@ -222,7 +222,7 @@ fn explorer_and_viewer_move_values_through_files() {
         terminal.type_line("get blob");
         terminal.wait_for_wrapped("For the whole value");
         terminal.run("get --output - blob", "name a file instead");
-        terminal.run("id", "To connect to this node");
+        terminal.run("id", "Press = to copy");
         terminal.wait_for("12D3KooW");
     }
 }

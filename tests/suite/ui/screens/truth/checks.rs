@@ -42,7 +42,7 @@ pub(super) async fn check_all(network: &mut Network) {
         assert_filters_find_rows(world);
     }
     let deadline = Deadline::start();
-    while let Err(difference) = compare_with_nodes(network).await {
+    while let Err(difference) = Box::pin(compare_with_nodes(network)).await {
         deadline.check(|| difference);
         tokio::time::sleep(RETRY_INTERVAL).await;
     }

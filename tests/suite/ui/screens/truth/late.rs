@@ -46,6 +46,7 @@ fn compare_with_recording(member: &Member) -> Comparison {
         reachability,
         swarm_key_fingerprint,
         traffic,
+        network,
         stores_only_signed_values,
         name,
         quorum,
@@ -93,6 +94,7 @@ fn compare_with_recording(member: &Member) -> Comparison {
     compare("the listeners", listen_addresses, &live.listen_addresses)?;
     compare("the LAN address", lan_address, &live.lan_address)?;
     compare("the reachability", reachability, &live.reachability)?;
+    compare("the network", network, &live.network)?;
     compare("the record rules", stores_only_signed_values, &live.stores_only_signed_values)?;
     compare("the traffic", &traffic.map(|report| report.totals), &live.traffic.map(|report| report.totals))?;
     compare("the swarm key", swarm_key_fingerprint, &live.swarm_key_fingerprint)?;
