@@ -59,6 +59,8 @@ static BLANK_BITS: LazyLock<Encoding> = LazyLock::new(|| {
     let specification = Specification { symbols: " \t".to_owned(), ..Specification::new() };
     specification.encoding().expect("two symbols are an encoding")
 });
+/// Distinguishes such a line from the indentation of an empty line in a script.
+const WATCH_PREFIX: char = '\x0c';
 /// The time between two attempts to connect, or to create a spool file.
 const RETRY_INTERVAL: Duration = Duration::from_secs(1);
 /// Tells the user how to restart a child process that has exited.
@@ -214,7 +216,7 @@ impl RemoteNode {
     /// Asks the node to watch a key, if it can.
     pub fn watch_key(&self, key: &Key) {
         if self.is_connected() && self.0.host_program.is_none() {
-            let _ = self.0.commands_tx.send((BLANK_BITS.encode(key.bytes()), None));
+            let _ = self.0.commands_tx.send((format!("{WATCH_PREFIX}{}", BLANK_BITS.encode(key.bytes())), None));
         }
     }
 
@@ -359,11 +361,24 @@ impl Shared {
 
 /// Returns the key that a viewer's blank line asks the node to watch.
 pub fn parse_watch_request(line: &str) -> Option<Key> {
-    BLANK_BITS.decode(line.as_bytes()).ok().filter(|key| !key.is_empty()).map(Key::new)
+    let bits = line.strip_prefix(WATCH_PREFIX)?;
+    BLANK_BITS.decode(bits.as_bytes()).ok().filter(|key| !key.is_empty()).map(Key::new)
 }
 
 /// Writes a line and flushes it.
 fn write_line(writer: &mut impl Write, line: &str) -> io::Result<()> {
     writeln!(writer, "{line}")?;
     writer.flush()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn indented_empty_line_starts_no_watch() {
+        let bits = BLANK_BITS.encode(b"color");
+        assert_eq!(parse_watch_request(&format!("{WATCH_PREFIX}{bits}")), Some(Key::new("color")));
+        assert_eq!(parse_watch_request(&" ".repeat(8)), None);
+    }
 }
