@@ -178,7 +178,7 @@ impl State {
             query.copies.as_ref().filter(|copies| copies.kind == RecordKind::Value && copies.is_stored_locally)?;
         let own = self.records.find_value(&query.key).filter(|_| !self.session.is_demo())?;
         let best = copies.best_value(&query.key, query.wall_clock_start)?;
-        let has_it = own.size == best.len() && own.value.as_deref().is_none_or(|value| value == best);
+        let has_it = own.value.as_deref() == Some(best);
 
         let responders = copies.closest.iter().filter(|copy| copy.failure.is_none()).map(|copy| copy.peer);
         let expected = self.expected_holders(Subject::new(RecordKind::Value, &query.key), responders.collect());
