@@ -34,10 +34,10 @@ const PEER_PREFIX: &str = "peer ";
 /// Returns the columns of a list of requests.
 pub(crate) fn columns<'a>(scene: &'a Scene<'a>, listing: Listing) -> Columns<'a, ListedRequest<'a>> {
     let theme = scene.theme;
-    let max_peer_width = TAIL + 1 + if listing == Listing::Preview { 0 } else { names::claims_width(scene) };
-    let (key_width, max_key_width, result_width) = match listing {
-        Listing::Preview => (TAIL, PEER_PREFIX.len() + TAIL, 11),
-        Listing::Pane | Listing::Peer => (PEER_PREFIX.len() + TAIL, 24, 13),
+    let claims_width = names::claims_width(scene);
+    let (max_peer_width, key_width, result_width, max_result_width) = match listing {
+        Listing::Preview => (claims_width.max(TAIL + 1), TAIL, 11, 13),
+        Listing::Pane | Listing::Peer => (claims_width + TAIL + 1, PEER_PREFIX.len() + TAIL, 13, usize::MAX),
     };
     let has_times = listing != Listing::Preview;
     Columns::<ListedRequest>::new()
@@ -53,10 +53,10 @@ pub(crate) fn columns<'a>(scene: &'a Scene<'a>, listing: Listing) -> Columns<'a,
             |request, width| NameFirst::new(scene, request.peer(), Label::short(scene, request.peer())).fit(width),
         )
         .with(Column::text("type").expendability(1).width(13).up_to(14), |request, _| request.kind().word())
-        .with(Column::text("key").expendability(3).width(key_width).up_to(max_key_width), |request, width| {
+        .with(Column::text("key").expendability(3).width(key_width).up_to(24), |request, width| {
             request.key(scene.state).map(|key| KeyText(format_key(scene, key, width)))
         })
-        .with(Column::text("result").expendability(2).width(result_width).fill(), |request, width| {
+        .with(Column::text("result").expendability(2).width(result_width).up_to(max_result_width), |request, width| {
             super::line::truncate(result(scene, *request).into(), width)
         })
         .with(Column::number("response").expendability(5).only_if(has_times), move |request, _| match request {
