@@ -113,7 +113,7 @@ impl<'a> Chart<'a> {
         leaves.draw(canvas, top, spacing)
     }
 
-    /// Returns the bold sentence, and those that follow it as far as there is room.
+    /// Returns the bold sentences, and those that follow them as far as there is room.
     fn headline(&self, width: usize) -> Vec<Line<'static>> {
         let scene = self.scene;
         let answer = &self.leaves.answer;
@@ -127,7 +127,9 @@ impl<'a> Chart<'a> {
         };
         sentences[0].style = sentences[0].style.patch(scene.theme.strong);
 
-        let mut paragraph = vec![sentences.remove(0)];
+        let bold_count = 1 + sentences[1..].iter().take_while(|sentence| sentence.style == scene.theme.strong).count();
+        let bold = sentences.drain(..bold_count).flat_map(|sentence| [Span::raw(" "), sentence]);
+        let mut paragraph: Vec<Span> = bold.skip(1).collect();
         let needed = line::wrap(&paragraph, width, MAX_HEADLINE_LINES).len();
         let height = needed.max(1 + usize::from(self.spacing.is_tall));
         if self.query.is_none() {

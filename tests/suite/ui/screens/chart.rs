@@ -199,6 +199,17 @@ fn change_has_a_row_unless_another_tells_of_it() {
 }
 
 #[test]
+fn own_update_has_no_row_besides_its_put() {
+    let mut world = with_peers(2);
+    world.apply(30.0, Event::WatchStarted { key: Key::new("color") });
+    respond(&mut world, 30.0, 0, Some((1, "green")));
+    // The store changes before the query starts.
+    respond(&mut world, 39.999, 0, Some((2, "red")));
+    put(&mut world, 40.0, 1, 2);
+    assert_hides(&pane(&world, 160, 45), "color changed");
+}
+
+#[test]
 fn bracket_names_its_nodes_if_it_spans_another() {
     let mut world = with_peers(5);
     world.state.session.k = 2;

@@ -92,7 +92,7 @@ impl Narrator<'_> {
         let names: Vec<String> = nodes.iter().map(|node| self.name(node)).collect();
         let mut titles = vec![format!("{} {predicate}", names.join(", "))];
         if let count @ 2.. = nodes.len() {
-            titles.extend([format!("{count} nodes {predicate}"), format!("{count} {predicate}")]);
+            titles.push(format!("{count} nodes {predicate}"));
         }
         titles
     }

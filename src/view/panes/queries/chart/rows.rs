@@ -61,8 +61,7 @@ impl<'a> Rows<'a> {
     }
 
     pub(super) fn draw(&self, canvas: &mut Canvas, area: Rect, timeline: &Timeline, followed: Option<&'a Query>) {
-        let Scene { state, ui, .. } = *self.scene;
-        let shown_key = followed.map(|query| query.key.clone()).or_else(|| Some(ui.shown_record(state)?.key));
+        let shown_key = super::target(self.scene, followed).map(|target| target.key);
         let narrator = Narrator { scene: self.scene, spacing: self.spacing, followed, shown_key };
         let height = usize::from(area.height);
         // Each group has a title, so one more than this cannot fit.
@@ -77,7 +76,7 @@ impl<'a> Rows<'a> {
             let row = Rect { y: area.y + to_u16(index), height: 1, ..area };
             self.draw_row(canvas, row, rows.get(index).unwrap_or(&Row::Blank), &mut alive, is_cut && index == 0);
         }
-        if let Some(query) = state.queries.running().find(|query| !query.is_routine()) {
+        if let Some(query) = self.scene.state.queries.running().find(|query| !query.is_routine()) {
             animate_if_running(canvas, self.scene, query);
         }
     }

@@ -52,7 +52,7 @@ impl Entry<'_> {
                 _ => false,
             },
             (Self::Change(change), Self::Change(earlier)) => {
-                is_soon && change.key == earlier.key && change.digest == earlier.digest
+                is_soon && change.peer != earlier.peer && change.key == earlier.key && change.digest == earlier.digest
             }
             _ => false,
         }
@@ -120,14 +120,15 @@ fn is_told(scene: &Scene, change: &CopyChange, entries: &[Entry]) -> bool {
 
     let first = entries.partition_point(|entry| entry.at().since(change.at) > MAX_LEAD);
     entries[first..].iter().any(|entry| match *entry {
-        Entry::Query(query) if query.started > change.at || !is_same_key(&query.key) => false,
+        Entry::Query(query) if !is_same_key(&query.key) => false,
         Entry::Query(query) if !is_recent(query.finished.unwrap_or(scene.now)) => false,
         Entry::Query(query) if query.kind.stores() => {
             let has_reached = is_own || query.finished.is_none() || query.stored_at.contains(&change.peer);
             has_reached && !query.kind.is_provide() && is_same_value(query.sent_value.as_ref())
         }
         Entry::Query(query) => {
-            query.value_returned_by(&change.peer).is_some_and(|value| is_same_value(Some(&preview(value))))
+            let returned = query.value_returned_by(&change.peer).filter(|_| query.started <= change.at);
+            returned.is_some_and(|value| is_same_value(Some(&preview(value))))
         }
         Entry::Request(Incoming { request, stored: Some(stored), .. }) => {
             is_recent(request.at)
