@@ -10,7 +10,8 @@ use kadscope_engine::{dht::Key, event::RecordKind};
 /// A new key costs a request to every peer, and a paste shows another with each frame.
 const MIN_INTERVAL: Duration = Duration::from_secs(1);
 
-/// A watch ends by itself, so an idle screen soon costs the network nothing. Each query or arrival renews it.
+/// A watch ends by itself, so an idle screen soon costs the network nothing. Each query renews it, and so does
+/// each arrival before the first query.
 #[derive(Default)]
 pub(super) struct WatchRequests {
     last: Option<(ShownRecord, Instant)>,

@@ -24,7 +24,7 @@ const ROUND_INTERVAL: Duration = Duration::from_secs(2);
 const MAX_KEY_SIZE: usize = MAX_SHOWN;
 
 #[derive(Default)]
-pub(super) struct KeyWatch {
+pub(super) struct KeyWatcher {
     /// The key that a screen has asked for, and until when it is watched.
     wanted: Option<(Key, Instant)>,
     /// This is `None` while queries are paused, or there are too many servers.
@@ -63,7 +63,7 @@ impl Rounds {
     }
 }
 
-impl KeyWatch {
+impl KeyWatcher {
     /// Watches `key` in place of any other, unless it has no versions or the network is public.
     pub(super) fn start(&mut self, ctx: &mut Context, key: Key, now: Instant) {
         let is_versioned = ctx.kad().store_mut().is_versioned(key.bytes());

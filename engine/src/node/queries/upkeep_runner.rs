@@ -12,7 +12,7 @@ use libp2p::{
 use tokio::time::Interval;
 use tracing::{debug, info};
 
-use super::{FollowUp, Queries, StoredValue, ipns, key_watch::KeyWatch};
+use super::{FollowUp, Queries, StoredValue, ipns, key_watch::KeyWatcher};
 use crate::{
     dht::{Failure, Key, Kind, Mode, PeerId, Phase, Position, QueryId, Rpc, RpcKind, Version, name::display_key},
     event::{Event, RecordKind, RecordName, Warning},
@@ -35,7 +35,7 @@ const CHECK_INTERVAL: Duration = Duration::from_secs(1);
 
 pub(super) struct UpkeepRunner {
     pub(super) upkeep: Upkeep,
-    pub(super) key_watch: KeyWatch,
+    pub(super) key_watch: KeyWatcher,
     /// The requests that carry offers, as opposed to questions.
     offers: HashSet<ExchangeId>,
     running: HashMap<kad::QueryId, RunningJob>,
@@ -56,7 +56,7 @@ impl UpkeepRunner {
     pub(super) fn new(config: &Config) -> Self {
         Self {
             upkeep: Upkeep::new(config.into()),
-            key_watch: KeyWatch::default(),
+            key_watch: KeyWatcher::default(),
             offers: HashSet::new(),
             running: HashMap::new(),
             check_timer: delaying_interval(CHECK_INTERVAL),
