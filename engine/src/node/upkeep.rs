@@ -238,7 +238,7 @@ impl Upkeep {
     }
 
     pub(super) fn servers_with_versions(&self) -> impl Iterator<Item = &PeerId> {
-        self.peers.serving().filter(|peer| self.peers.kind(peer) == PeerKind::Versioned)
+        self.peers.connected_servers().filter(|peer| self.peers.kind(peer) == PeerKind::Versioned)
     }
 
     /// Handles a connected peer that has turned out to be a server.

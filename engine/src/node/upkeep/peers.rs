@@ -65,6 +65,8 @@ struct Peer {
     kind: PeerKind,
     status: Status,
     connected_at: Option<Instant>,
+    /// Whether it is a server on any open connection. `status` starts over with each new one.
+    is_connected_server: bool,
     /// The number that it has chosen at its start.
     run: Option<u32>,
     /// Whether it has been greeted, and has neither been lost nor restarted since.
@@ -122,6 +124,10 @@ impl Peers {
         self.by_peer.iter().filter(|(_, peer)| peer.status == Status::Serving).map(|(id, _)| id)
     }
 
+    pub(super) fn connected_servers(&self) -> impl Iterator<Item = &PeerId> {
+        self.by_peer.iter().filter(|(_, peer)| peer.is_connected_server).map(|(id, _)| id)
+    }
+
     pub(super) fn on_connected(&mut self, id: PeerId, now: Instant) {
         let peer = self.get_or_insert(id);
         // It may have been restarted with another release.
@@ -132,7 +138,9 @@ impl Peers {
     }
 
     pub(super) fn on_server(&mut self, peer: PeerId, now: Instant) {
-        self.get_or_insert(peer).status = Status::Serving;
+        let server = self.get_or_insert(peer);
+        server.status = Status::Serving;
+        server.is_connected_server = true;
         if self.newcomers.iter().all(|(newcomer, _)| *newcomer != peer) {
             self.newcomers.push_back((peer, now));
         }
@@ -141,6 +149,7 @@ impl Peers {
     pub(super) fn on_disconnected(&mut self, id: &PeerId) {
         let Some(peer) = self.by_peer.get_mut(id) else { return };
         peer.connected_at = None;
+        peer.is_connected_server = false;
         if peer.status == Status::Serving {
             peer.status = Status::Idle;
         }
@@ -150,6 +159,7 @@ impl Peers {
     pub(super) fn on_lost(&mut self, id: &PeerId) {
         let peer = self.get_or_insert(*id);
         peer.status = Status::Lost;
+        peer.is_connected_server = false;
         peer.is_greeted = false;
         peer.refusals = 0;
         peer.backoff = None;

@@ -125,6 +125,21 @@ async fn watch_reports_only_changes_and_rests_during_a_pause() {
     await_events(&network, "watch_started", 2).await;
 }
 
+/// A peer that redials the former identity of this node opens a second connection, and closes it at once.
+#[tokio::test(flavor = "multi_thread", worker_threads = 1)]
+async fn watch_outlasts_a_stray_connection() {
+    let mut network = begin(Setup::Regular, &["join alice", "join bob", "bob: put color red"]).await;
+    // Any response to a query would show anew that bob is a server.
+    let has_bootstrapped = || network.members["alice"].count_events("query_finished") > 0;
+    wait_until_async(has_bootstrapped, || "alice has not bootstrapped".to_owned()).await;
+    let address = network.members["alice"].live().state.listen_addresses[0].clone();
+    network.play(&format!("bob: dial {address}/p2p/{}", PeerId::random())).await;
+
+    let alice = &network.members["alice"];
+    alice.watch("color");
+    wait_until_async(|| alice.count_events("watch_response") == 2, || "bob is not asked".to_owned()).await;
+}
+
 /// `KADSCOPE_TALKS=10` repeats the talk with new identities.
 #[tokio::test(flavor = "multi_thread", worker_threads = 1)]
 async fn every_screen_is_true_throughout_a_talk() {
