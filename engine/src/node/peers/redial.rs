@@ -14,7 +14,7 @@
 //! | A kept peer closes it because it has too many    | As for a peer that soon closes again                |
 //! | A peer says goodbye                              | None, unless it is named or a bootstrap peer        |
 //! | A peer is evicted from a small table             | After one second, because the outage may be local   |
-//! | A named peer nearby is down, and no other is up  | After at most seven seconds                         |
+//! | A named peer nearby is down, and no other is up  | At most nine seconds after the last dial began      |
 
 use std::{
     collections::{BTreeMap, HashMap, HashSet},
@@ -45,8 +45,8 @@ use crate::{
 
 const MIN_REDIAL_DELAY: Duration = Duration::from_secs(1);
 const MAX_REDIAL_DELAY: Duration = Duration::from_secs(5 * 60);
-/// A dial to an absent neighbor fails after three seconds, so this makes one dial every ten.
-const MAX_LONE_DELAY: Duration = Duration::from_secs(7);
+/// The longest time from the start of one dial to the next, for a node that waits for its only peer.
+const MAX_LONE_INTERVAL: Duration = Duration::from_secs(9);
 /// A connection that lasted this long was not closed for being idle.
 const STABLE_CONNECTION_AGE: Duration = Duration::from_secs(5 * 60);
 /// A peer that closes a connection sooner than this is rejecting it. rust-libp2p closes idle ones after 10 seconds.
@@ -81,6 +81,8 @@ struct Redial {
     stage: Stage,
     /// When the target was lost or first dialed.
     since: Instant,
+    /// When the last dial began.
+    dialed_at: Instant,
     /// The peer that was last reached through this target.
     last_peer: Option<PeerId>,
     /// The number of consecutive connections that broke early although the peer was still up.
@@ -153,6 +155,7 @@ impl Redials {
         for target in &due {
             if let Some(redial) = self.entries.get_mut(target) {
                 redial.stage = Stage::Dialing;
+                redial.dialed_at = now;
             }
         }
         due
@@ -168,6 +171,7 @@ impl Redials {
         let redial = self.entries.entry(target).or_insert(Redial {
             stage: Stage::Connected,
             since: now,
+            dialed_at: now,
             last_peer,
             quick_disconnects: 0,
             reported_failure: None,
@@ -546,9 +550,10 @@ impl Peers {
         let neighbors: Vec<Target> =
             self.redials.entries.iter().filter(is_named_neighbor).map(|(target, _)| target.clone()).collect();
 
-        let latest = Instant::now() + MAX_LONE_DELAY;
+        let earliest = Instant::now() + MIN_REDIAL_DELAY;
         for (_, redial) in self.redials.entries.iter_mut().filter(|(target, _)| neighbors.contains(target)) {
             if let (Stage::Due(due), true) = (redial.stage, redial.is_lost()) {
+                let latest = earliest.max(redial.dialed_at + MAX_LONE_INTERVAL);
                 redial.stage = Stage::Due(due.min(latest));
             }
         }
