@@ -181,7 +181,7 @@ impl Peers {
         self.warn_if_bootstrap_peer_replaced(ctx, id, peer);
         self.disprove_isolation(&address);
         if endpoint.is_dialer() {
-            self.warnings.on_dial_ended();
+            self.warnings.on_outbound_handshake();
         }
         self.redials.on_connected(id, peer);
         self.on_member_connected(id, peer);

@@ -126,7 +126,9 @@ impl Peers {
             ctx.warn(warning);
         }
         self.check_isolation(ctx, error, &failure);
-        self.warnings.on_dial_ended();
+        if matches!(failure, Failure::Ourselves | Failure::Twin | Failure::WrongIdentity(_)) {
+            self.warnings.on_outbound_handshake();
+        }
 
         for waiter in self.pending_dials.resolve(id, peer) {
             let mut answer = dial_failure_reply(&failure);

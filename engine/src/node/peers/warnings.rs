@@ -35,15 +35,16 @@ pub(super) struct WarningState {
     has_warned_of_rejection: bool,
     /// Whether the user has been told that another process uses this node's identity.
     has_warned_of_twin: bool,
-    /// When a dial last ended. It may have reached this node itself, which looks like a connection from a twin.
-    last_dial_ended: Option<Instant>,
+    /// When a dial last completed a handshake. One of its addresses may have led to this node itself, which looks like
+    /// a connection from a twin.
+    last_outbound_handshake: Option<Instant>,
     /// Whether the user has been told that the network may isolate its clients, or a neighbor has disproved it.
     is_isolation_settled: bool,
 }
 
 impl WarningState {
-    pub(super) fn on_dial_ended(&mut self) {
-        self.last_dial_ended = Some(Instant::now());
+    pub(super) fn on_outbound_handshake(&mut self) {
+        self.last_outbound_handshake = Some(Instant::now());
     }
 }
 
@@ -158,7 +159,8 @@ impl Peers {
     pub(in crate::node) fn on_incoming_refused(&mut self, ctx: &mut Context, remote: &Multiaddr) {
         let Some(ip) = transport::ip_address(remote) else { return };
         let is_dialing = ctx.swarm.network_info().connection_counters().num_pending_outgoing() > 0;
-        let has_just_dialed = self.warnings.last_dial_ended.is_some_and(|end| end.elapsed() < MAX_HANDSHAKE_LAG);
+        let has_just_dialed =
+            self.warnings.last_outbound_handshake.is_some_and(|end| end.elapsed() < MAX_HANDSHAKE_LAG);
         let may_be_own_dial = listens_on_ip(ctx, ip) && (is_dialing || has_just_dialed);
         if is_own_address(ctx, remote) || may_be_own_dial {
             return;

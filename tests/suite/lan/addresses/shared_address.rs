@@ -148,10 +148,13 @@ fn node_that_reaches_itself_at_the_former_address_of_a_peer_is_no_twin() {
     node.process.finish();
     drop(server);
 
-    let mut node = start(2, 0, &[]);
-    node.wait_for("dial_failed");
-    node.run("wait 1s");
-    assert_not_contains(&node.run("log"), "another program");
+    // Either end of the connection may notice first.
+    for _ in 0..8 {
+        let mut node = start(2, 0, &[]);
+        node.wait_for("dial_failed");
+        node.run("wait 100ms");
+        assert_not_contains(&node.run("log"), "another program");
+    }
 }
 
 #[test]

@@ -212,6 +212,10 @@ async fn duplicate_identity_is_reported_on_both_sides() {
     let mut dialer = NodeHarness::start_isolated(configure).await;
     let mut listener = NodeHarness::start_isolated(configure).await;
 
+    // A refused dial cannot have reached the node itself, so it hides no twin.
+    let (_reservation, refused) = bind_refusing_port();
+    failing_dial(&mut listener, &format!("/ip4/127.0.0.1/tcp/{refused}")).await;
+
     let full_address = listener.address().to_string();
     let (address, _) = full_address.split_once("/p2p/").expect("the address should end with a peer ID");
     let (failure, output) = failing_dial(&mut dialer, address).await;
