@@ -20,7 +20,11 @@ use kadscope_engine::{encoding, files::describe_access_error, format::describe_i
 /// An error while loading or creating an identity file.
 #[derive(Debug, thiserror::Error)]
 pub enum Error {
-    #[error("cannot read the identity file {}: {}", path.display(), describe_access_error(path, source))]
+    #[error(
+        "cannot read the identity file {}: {}",
+        path.display(),
+        describe_access_error(path, source, "run kadscope as that user, or use another key")
+    )]
     Read { path: PathBuf, source: io::Error },
     #[error("the identity file {} is empty; delete it to generate a new key", path.display())]
     Empty { path: PathBuf },

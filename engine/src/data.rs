@@ -56,7 +56,7 @@ pub enum Error {
         "cannot use the data directory {}: {}: {}",
         path.parent().unwrap_or(path).display(),
         path.file_name().unwrap_or_default().display(),
-        files::describe_access_error(path, source)
+        files::describe_access_error(path, source, "take over the data directory with `chown -R`")
     )]
     File { path: PathBuf, source: io::Error },
     #[error("{} is UTF-16 without a byte order mark; save the file as UTF-8", .0.display())]

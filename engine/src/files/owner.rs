@@ -6,16 +6,19 @@ use std::{io, path::Path};
 
 use crate::format::describe_io_error;
 
-/// Describes why one of kadscope's own files cannot be opened. It may be left over from a start as another user.
+/// Describes why a file cannot be opened. If it or its folder belongs to another user, that is said, followed by
+/// `advice`.
 #[cfg_attr(not(unix), expect(unused_variables, reason = "only Unix has owners by ID"))]
-pub fn describe_access_error(path: &Path, error: &io::Error) -> String {
+pub fn describe_access_error(path: &Path, error: &io::Error, advice: &str) -> String {
     let reason = describe_io_error(error);
     #[cfg(unix)]
     if error.kind() == io::ErrorKind::PermissionDenied
-        && fs::metadata(path).is_ok_and(|metadata| metadata.uid() != rustix::process::geteuid().as_raw())
-        && let Some(owner) = owner_name(path)
+        && let Some(found) = path.ancestors().find(|ancestor| ancestor.exists())
+        && fs::metadata(found).is_ok_and(|metadata| metadata.uid() != rustix::process::geteuid().as_raw())
+        && let Some(owner) = owner_name(found)
     {
-        return format!("{reason}. It belongs to {owner}; take over all of this node's files with `chown -R`");
+        let subject = if found == path { "It".to_owned() } else { found.display().to_string() };
+        return format!("{reason}. {subject} belongs to {owner}; {advice}");
     }
     reason
 }

@@ -217,6 +217,11 @@ fn file_left_by_a_start_as_root_is_named_with_its_owner() {
         assert_contains(&combined_output(&output), &format!("{file}: Permission denied. It belongs to root"));
         chown(dir.path().join(file), Some(NOBODY_ID), Some(NOBODY_ID)).expect("root can give a file away");
     }
+
+    chown(dir.path(), Some(0), Some(0)).expect("root can take a directory");
+    fs::set_permissions(dir.path(), fs::Permissions::from_mode(0o700)).expect("root can protect its directory");
+    let output = command().uid(NOBODY_ID).gid(NOBODY_ID).current_dir("/").run_to_end().expect("it has run before");
+    assert_contains(&combined_output(&output), &format!("{data} belongs to root"));
 }
 
 #[test]
