@@ -13,7 +13,7 @@ use super::{
 };
 use crate::{
     dht::name::{parse_host_and_port, parse_typed_address},
-    format::{find_similar, sanitize_input},
+    format::{escape, find_similar, sanitize_input},
     glossary,
 };
 
@@ -563,7 +563,7 @@ pub(super) fn unknown_command(name: &str, span: Range<usize>) -> ParseError {
     } else if let Some((_, advice)) = HABITS.iter().find(|(words, _)| words.contains(&&*name.to_ascii_lowercase())) {
         format!("unknown command {input}; {advice}")
     } else if parse_typed_address(name).or_else(|| parse_host_and_port(name)).is_some() {
-        format!("unknown command {input}; to connect to that address, use `dial {input}`")
+        format!("unknown command; to connect to that address, use `dial {}`", escape(name))
     } else if let Some(suggestion) = suggest(name) {
         // The commands of libp2p's example, such as PUT_PROVIDER, look nothing like their short forms.
         match find_similar(name, suggestion.names()).filter(|alias| alias.contains('_')) {

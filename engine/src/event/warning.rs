@@ -41,8 +41,8 @@ pub enum Warning {
     /// its own.
     #[error(
         "{peer} checked this node's routing table and found no other peers. Kubo will not add this node to its own \
-         table until this node knows another peer. Connect to another node with `dial`; Kubo checks again after a few \
-         minutes",
+         table until this node knows another peer. Add another node with `dial` or --peer; Kubo checks again after \
+         a few minutes",
         peer = short_id(.0)
     )]
     #[strum(serialize = "names_nobody")]

@@ -31,7 +31,9 @@ pub(super) fn write(page: &mut PageWriter, scene: &Scene) {
             page.paragraph(&format!("To connect to this node, type that into {place}.{limit}{hint}"));
         } else {
             let place = if scope == Some(AddressScope::Machine) { "in another terminal" } else { "on another machine" };
-            page.answer(&Answer::new(state.with_network_options(&format!("kadscope --peer {short_address}")), ""));
+            // A shell would take the brackets around an IPv6 address for a pattern.
+            let argument = if short_address.starts_with('[') { address.to_string() } else { short_address };
+            page.answer(&Answer::new(state.with_network_options(&format!("kadscope --peer {argument}")), ""));
             page.paragraph(&format!("To join this node's network, run that {place}.{limit}{hint}"));
         }
     } else {

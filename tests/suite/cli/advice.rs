@@ -76,7 +76,7 @@ fn familiar_words_lead_to_their_commands() {
         Ok("get a".to_owned())
     );
     assert_contains(&parse_error("whoami"), "use `id`");
-    for address in ["192.168.1.7:4001", "laptop.local:4001", "/ip4/192.168.1.7/tcp/4001"] {
+    for address in ["192.168.1.7:4001", "laptop.local:4001", "/dns4/the-laptop-of-the-teacher.example.org/tcp/4001"] {
         assert_contains(&parse_error(address), &format!("use `dial {address}`"));
     }
     assert_contains(&parse_error("shutdown"), "attached to keeps running, and SIGTERM stops it");

@@ -61,7 +61,9 @@ pub(super) fn why_empty(scene: &Scene) -> Prose {
         Prose::trusted(&format!("No peers found: {}.", Warning::MaybeIsolated))
     } else if let Some(warning) = state.only_bootstrap_failure() {
         let mdns = state.mdns_off_reason.map(|reason| format!(" {reason}.")).unwrap_or_default();
-        Prose::plain(&format!("{}.{mdns}", uppercase_first(&warning.to_string())))
+        let is_retried = matches!(warning, Warning::PeerNotReached { failure, .. } if failure.was_tried());
+        let retry = if is_retried { " kadscope keeps trying." } else { "" };
+        Prose::plain(&format!("{}.{retry}{mdns}", uppercase_first(&warning.to_string())))
     } else if session.mdns {
         Prose::new("mDNS is searching. To add a peer, type `dial ADDRESS`.")
     } else if let Some(reason) = state.mdns_off_reason {

@@ -47,7 +47,8 @@ pub(super) fn advice(scene: &Scene, second_node: &str, width: usize) -> Vec<Line
         }
     }
     if may_lack_multicast(scene) {
-        let advice = Prose::new("Type `dial ADDRESS` if this network blocks multicast.");
+        let advice =
+            Prose::new("Type `dial ADDRESS` if this network blocks multicast. The other node's `id` shows it.");
         lines.extend(advice.wrap(scene, scene.theme.strong, width));
     }
     lines
