@@ -169,10 +169,12 @@ impl<'a> Leaves<'a> {
         };
         let glyph = if mark == Mark::ThisNode { Span::styled("●", theme.accent) } else { mark.to_span(theme) };
 
-        // Words of neighbors are two blanks apart, unless that would leave no room for "no copy".
-        let width = (spacing.pitch - 2).max("no copy".len());
+        // Words of neighbors are two blanks apart, unless no wording is that short.
+        let roomy = spacing.pitch - 2;
+        let width = roomy.max("expired".len());
         let (wordings, style) = self.condition(node).or_else(|| self.describe_holding(node, width)).unwrap_or_default();
-        let words = wordings.into_iter().find(|words| text::width(words) <= width).unwrap_or_default();
+        let fitting = |width| wordings.iter().find(|words| text::width(words) <= width);
+        let words = fitting(roomy).or_else(|| fitting(width)).cloned().unwrap_or_default();
         [glyph, name, Span::styled(words, style)]
     }
 
@@ -218,8 +220,8 @@ impl<'a> Leaves<'a> {
             (Holding::Copy, _) => &["has it"],
             (Holding::OtherValue, _) => &["other value", "other"],
             (Holding::Sent, _) => &["sent"],
-            (Holding::Nothing, RecordKind::Provider) => &["no record", "nothing"],
-            (Holding::Nothing, _) => &["no copy"],
+            (Holding::Nothing, RecordKind::Provider) => &["no record", "none"],
+            (Holding::Nothing, _) => &["no copy", "none"],
             (Holding::Expired(_), _) => &["expired"],
             (Holding::Gone | Holding::Unchecked, _) => return None,
         };
