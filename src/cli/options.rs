@@ -399,7 +399,9 @@ impl Options {
         let mut node = self.into_node_config(Keypair::generate_ed25519());
         let data = folder.map(|folder| node.open_data(&folder, user, options)).transpose()?;
 
-        node.folder_identity = data.filter(|_| key_path.is_none()).map(|data| data.lock().identity_path());
+        if key_path.is_none() {
+            node.folder_identity = data.map(|data| data.lock().identity_path());
+        }
         if let Some(path) = key_path.or(node.folder_identity.clone()) {
             node.identity = identity::load_or_create(&path)?;
             if identity::is_world_readable(&path) {

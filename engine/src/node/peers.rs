@@ -112,7 +112,7 @@ pub(super) struct ClosedConnection<'a> {
     /// Whether the peer has no other connection.
     pub(super) was_last: bool,
     /// Whether the watch of a key was asking the peer, so that the connection cannot have been idle.
-    pub(super) was_asked: bool,
+    pub(super) is_watched: bool,
 }
 
 impl Peers {
@@ -237,7 +237,7 @@ impl Peers {
         &mut self,
         ctx: &mut Context,
         routing: &mut Routing,
-        &ClosedConnection { peer, was_asked, .. }: &ClosedConnection<'_>,
+        &ClosedConnection { peer, is_watched, .. }: &ClosedConnection<'_>,
         failure: Failure,
     ) {
         self.pending_dials.finish_connected(ctx, routing, peer);
@@ -260,8 +260,8 @@ impl Peers {
             } else if was_kept {
                 self.redial_kept_peer(ctx, peer, &connected, &failure);
             } else {
-                let is_needed = was_asked && connected.forgotten_addresses.is_none();
-                self.schedule_redial_after_disconnect(ctx, peer, &connected, &failure, is_needed);
+                let is_watched = is_watched && connected.forgotten_addresses.is_none();
+                self.schedule_redial_after_disconnect(ctx, peer, &connected, &failure, is_watched);
             }
         }
 

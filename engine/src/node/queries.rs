@@ -446,7 +446,9 @@ impl Queries {
         } else if self.commands.is_waiting_for(query) {
             routing.flush(ctx);
         }
-        if let Some(runner) = self.upkeep.as_mut().filter(|_| self.commands.is_waiting_for(query)) {
+        if self.commands.is_waiting_for(query)
+            && let Some(runner) = &mut self.upkeep
+        {
             runner.key_watch.start_round_now();
         }
         if ctx.is_observed() {

@@ -67,7 +67,9 @@ fn render_figure(scene: &Scene, width: u16, height: u16) -> Buffer {
             map::draw_network(canvas, compact_area, scene)
         } else if let Some(lesson_figure) = LessonFigure::new(scene, compact_area) {
             lesson_figure.draw(canvas, compact_area, scene)
-        } else if let Some(chart) = Chart::new(canvas, figure, scene).filter(|_| shown == QueriesFigure::Chart) {
+        } else if shown == QueriesFigure::Chart
+            && let Some(chart) = Chart::new(canvas, figure, scene)
+        {
             chart.draw(canvas, figure)
         } else if let Some(tree) = outdated_query.and_then(|query| CurrentMap::fit(scene, query, compact_area)) {
             tree.draw(canvas, compact_area, scene)

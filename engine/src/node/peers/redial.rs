@@ -596,16 +596,16 @@ impl Peers {
     }
 
     /// Schedules a dial to see whether a peer is still up after its last connection has closed. Nothing is scheduled
-    /// if this node closed the connection as idle. A peer that `is_needed` is treated like one in the routing table.
+    /// if this node closed the connection as idle. A peer that `is_watched` is treated like one in the routing table.
     pub(super) fn schedule_redial_after_disconnect(
         &mut self,
         ctx: &mut Context,
         peer: PeerId,
         connected: &ConnectedPeer,
         failure: &Failure,
-        is_needed: bool,
+        is_watched: bool,
     ) {
-        let is_in_table = ctx.config.policy.recovers_connections && (is_needed || table::contains(ctx, &peer));
+        let is_in_table = ctx.config.policy.recovers_connections && (is_watched || table::contains(ctx, &peer));
         let is_routine = *failure == Failure::ClosedThere && table::len(ctx) > MAX_SMALL_TABLE;
         let is_watched = self.is_wanted(ctx, peer) || (is_in_table && !is_routine);
         if !is_watched {

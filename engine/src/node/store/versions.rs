@@ -74,7 +74,9 @@ impl Store {
         info.stamp.version = version;
         let info = *info;
         self.has_changed = true;
-        if let Some(record) = self.memory.get(&key).filter(|_| self.data.is_some()).map(Cow::into_owned) {
+        if self.data.is_some()
+            && let Some(record) = self.memory.get(&key).map(Cow::into_owned)
+        {
             self.persist_value(&record, &info);
         }
         // If the write has failed, peers report the version again after the next start.

@@ -62,7 +62,10 @@ impl KeyWatch {
     }
 
     pub(in crate::state) fn on_response(&mut self, peer: PeerId, stamp: Option<Stamp>, now: Timestamp) {
-        let Some(key) = self.key.clone().filter(|_| self.responses.len() < MAX_RESPONSES) else { return };
+        let Some(key) = self.key.clone() else { return };
+        if self.responses.len() >= MAX_RESPONSES {
+            return;
+        }
         let digest = stamp.map(|stamp| stamp.digest);
         let held: Vec<Digest> = self.responses.values().filter_map(|(stamp, _)| Some((*stamp)?.digest)).collect();
         let is_update = !held.is_empty() && digest.is_some_and(|digest| !held.contains(&digest));

@@ -107,7 +107,7 @@ impl IncomingLog {
         }
 
         let is_update = record.changed_at == Some(arrived_at);
-        if let Some((previous, stored)) = previous.filter(|_| !is_update) {
+        if !is_update && let Some((previous, stored)) = previous {
             self.entries[previous].stored = Some(StoredValue { arrived_at, ..stored });
             self.entries.remove(index);
         } else {

@@ -56,7 +56,7 @@ pub(crate) fn write(page: &mut PageWriter, scene: &Scene, record: &RecordEntry) 
         }
         Evidence::Seen(..) => {
             let has_copy = holders.peers_with(Holding::Copy).next().is_some();
-            if let Some(ago) = holders.evidence.format_ago(now).filter(|_| has_copy) {
+            if has_copy && let Some(ago) = holders.evidence.format_ago(now) {
                 page.note(&format!("Last seen {ago}"));
             }
         }

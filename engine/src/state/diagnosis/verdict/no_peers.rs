@@ -145,11 +145,12 @@ impl State {
         match &self.network {
             Some(network) => {
                 words.push(format!("--network {}", sanitize_message(&network.name)));
-                words.extend(
-                    (network.protocol != *protocol).then(|| format!("--protocol {}", sanitize_message(protocol))),
-                );
+                if network.protocol != *protocol {
+                    words.push(format!("--protocol {}", sanitize_message(protocol)));
+                }
             }
-            None => words.extend((protocol != PROTOCOL).then(|| options_to_join(protocol))),
+            None if protocol == PROTOCOL => {}
+            None => words.push(options_to_join(protocol)),
         }
         if self.swarm_key_fingerprint.is_some() {
             words.push("--swarm-key FILE".to_owned());

@@ -18,7 +18,8 @@ impl State {
     }
 
     pub(in crate::state) fn on_watch_response(&mut self, peer: PeerId, stamp: Option<Stamp>, now: Timestamp) -> bool {
-        if let Some(key) = self.key_watch.key().filter(|_| peer == self.session.peer)
+        if peer == self.session.peer
+            && let Some(key) = self.key_watch.key()
             && let Some(value) = self.records.find_value(key).and_then(|record| record.value.as_deref())
         {
             self.previews.insert(key, value);

@@ -137,7 +137,9 @@ impl<'a> Rows<'a> {
             excess -= cut;
             if cut < block.len() {
                 block.drain(1..=cut);
-                rows.extend(has_gaps.then_some(Row::Blank));
+                if has_gaps {
+                    rows.push(Row::Blank);
+                }
                 rows.extend(block);
             }
         }

@@ -127,8 +127,8 @@ fn is_told(scene: &Scene, change: &CopyChange, entries: &[Entry]) -> bool {
             has_reached && !query.kind.is_provide() && is_same_value(query.sent_value.as_ref())
         }
         Entry::Query(query) => {
-            let returned = query.value_returned_by(&change.peer).filter(|_| query.started <= change.at);
-            returned.is_some_and(|value| is_same_value(Some(&preview(value))))
+            let returned = query.value_returned_by(&change.peer);
+            query.started <= change.at && returned.is_some_and(|value| is_same_value(Some(&preview(value))))
         }
         Entry::Request(Incoming { request, stored: Some(stored), .. }) => {
             is_recent(request.at)

@@ -129,7 +129,7 @@ async fn watch_reports_only_changes_and_rests_during_a_pause() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 1)]
 async fn watch_outlasts_a_stray_connection() {
     let mut network = begin(Setup::Regular, &["join alice", "join bob", "bob: put color red"]).await;
-    // Any response to a query would show anew that bob is a server.
+    // Any response to a query would show again that bob is a server.
     let has_bootstrapped = || network.members["alice"].count_events("query_finished") > 0;
     wait_until_async(has_bootstrapped, || "alice has not bootstrapped".to_owned()).await;
     let address = network.members["alice"].live().state.listen_addresses[0].clone();
