@@ -214,7 +214,11 @@ mod slow {
             screen.contains("← bob became unreachable")
         });
         bob.wait_for_glyphs(&explorer, [Some('×'), None, Some('×')]);
-        explorer.wait_for("bob: connection closed");
+        // Either the request or its connection times out first.
+        explorer.wait_for_screen("the failed request", |screen| {
+            let has_reason = |row: &str| row.contains("bob: connection closed") || row.contains("bob: timed out");
+            screen.lines().any(|row| row.contains("GET_VALUE") && row.contains('×') && has_reason(row))
+        });
         explorer.assert_hides("silent ");
         let change = bob.exported_last_seen(&mut explorer, "lost.json") - last_seen;
         assert!(change.abs() < 1.0, "the time of the last message has moved by {change} s");
