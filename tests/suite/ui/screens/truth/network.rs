@@ -136,6 +136,7 @@ impl Network {
         self.clock.lock().expect("the clock never panics")
     }
 
+    /// Starts a node, and waits until it and all others have identified each other.
     async fn join(&mut self, name: &str) {
         let mut config = default_node_config();
         config.name = Some(name.to_owned());
@@ -150,10 +151,17 @@ impl Network {
             }
             _ => {}
         }
-        self.names.insert(config.identity.public().to_peer_id(), name.to_owned());
+        let newcomer = config.identity.public().to_peer_id();
+        self.names.insert(newcomer, name.to_owned());
         let peer_count = config.peers.len();
         let is_ready = |state: &State| !state.listen_addresses.is_empty() && state.peers.server_count() >= peer_count;
         self.add(name, session::Config::Node(config), is_ready).await;
+
+        let is_identified = |peer: &Peer| peer.agent.is_some() && peer.can_store();
+        self.await_everywhere(|state| {
+            state.session.peer == newcomer || state.peers.get(&newcomer).is_some_and(is_identified)
+        })
+        .await;
     }
 
     async fn quit(&mut self, name: &str) {
@@ -166,10 +174,6 @@ impl Network {
         self.clock().is_stopped = true;
         self.join(name).await;
         let visitor = self.members[name].peer();
-        self.await_everywhere(|state| {
-            state.session.peer == visitor || state.peers.get(&visitor).is_some_and(|peer| peer.agent.is_some())
-        })
-        .await;
         assert_eq!(self.run(name, line).await.code, OutcomeCode::Ok);
         self.quit(name).await;
         self.await_everywhere(|state| state.peers.get(&visitor).is_some_and(Peer::has_left)).await;
