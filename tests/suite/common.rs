@@ -65,6 +65,9 @@ pub(crate) fn test_timeout() -> Duration {
 /// The limit for something that consists of many waits, such as the life of a process or a whole lesson.
 pub(crate) const SESSION_TIMEOUT: Duration = Duration::from_secs(900);
 
+/// A memory address without a listener. All tests share the memory ports, and demo networks count theirs up from 1.
+pub(crate) const UNUSED_MEMORY_ADDRESS: &str = "/memory/1125899906842624";
+
 /// The number of events that a failed wait prints.
 const REPORTED_EVENTS: usize = 10;
 

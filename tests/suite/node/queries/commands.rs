@@ -22,7 +22,7 @@ use kadscope_engine::{
 use libp2p::identity::Keypair;
 
 use crate::common::{
-    NodeHarness,
+    NodeHarness, UNUSED_MEMORY_ADDRESS,
     assertions::opening_clause,
     identity::new_identity,
     key, report_skipped,
@@ -382,7 +382,7 @@ async fn peer_is_marked_gone_only_after_failed_dial() {
     let mut node = NodeHarness::start().await;
     let output = node.run_err("dial /ip4/127.0.0.1/tcp/1").await;
     assert!(output.starts_with("could not connect: "), "{output}");
-    node.run_err("dial /memory/1125899906842624").await;
+    node.run_err(&format!("dial {UNUSED_MEMORY_ADDRESS}")).await;
 
     let peer = PeerId::random();
     node.run_ok(&format!("add {peer} /ip4/127.0.0.1/tcp/1")).await;

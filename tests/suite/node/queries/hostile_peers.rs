@@ -18,7 +18,7 @@ use kadscope_engine::{
 use tokio::time::timeout;
 
 use crate::common::{
-    NodeHarness,
+    NodeHarness, UNUSED_MEMORY_ADDRESS,
     assertions::{assert_contains, assert_facts, assert_starts_with},
     key,
     scripted::{
@@ -109,8 +109,8 @@ async fn peer_returning_itself_and_requester_is_queried_once() {
     let mut network = start_honest_network().await;
     let local_peer = network.node.state.session.peer;
     let hostile_peer = add_peer(&mut network, move |_, itself| {
-        let closer_peers =
-            [itself, local_peer, local_peer].map(|peer| encode_peer(&peer.to_bytes(), &[encode_address("/memory/1")]));
+        let closer_peers = [itself, local_peer, local_peer]
+            .map(|peer| encode_peer(&peer.to_bytes(), &[encode_address(UNUSED_MEMORY_ADDRESS)]));
         ScriptedResponse::Bytes(find_node_response(closer_peers))
     })
     .await;
@@ -241,12 +241,13 @@ async fn unusable_addresses_fail_and_invalid_peer_ids_are_ignored() {
         encode_address("/ip4/0.0.0.0/tcp/1"),
         encode_address("/ip4/127.0.0.1/tcp/0"),
         Vec::new(),
-        encode_address("/memory/1"),
+        encode_address(UNUSED_MEMORY_ADDRESS),
     ];
     let valid_ids: Vec<PeerId> = unusable_addresses.iter().map(|_| PeerId::random()).collect();
     let unreachable_peers =
         valid_ids.iter().zip(unusable_addresses).map(|(id, address)| encode_peer(&id.to_bytes(), &[address]));
-    let invalid_peers = [encode_peer(&garbage, &[encode_address("/memory/1")]), encode_peer(&[], &[]), Vec::new()];
+    let invalid_peers =
+        [encode_peer(&garbage, &[encode_address(UNUSED_MEMORY_ADDRESS)]), encode_peer(&[], &[]), Vec::new()];
     let response = find_node_response(unreachable_peers.chain(invalid_peers));
     let hostile_peer = add_peer_with_response(&mut network, response).await;
 

@@ -14,7 +14,7 @@ use kadscope_engine::{
 use libp2p::multiaddr::Protocol;
 
 use crate::common::{
-    NodeHarness,
+    NodeHarness, UNUSED_MEMORY_ADDRESS,
     assertions::{assert_facts, assert_not_contains},
     bind_refusing_port, default_node_config,
     identity::new_identity,
@@ -127,7 +127,7 @@ async fn reasons_of_failed_dials_match_snapshots() {
         (format!("/ip4/127.0.0.1/tcp/{garbage}"), Failure::NotLibp2p),
         (format!("/ip4/127.0.0.1/tcp/{http}"), Failure::NotLibp2p),
         (format!("/ip4/127.0.0.1/tcp/{no_security}"), Failure::NoNoise),
-        ("/memory/7".to_owned(), Failure::NoListener),
+        (UNUSED_MEMORY_ADDRESS.to_owned(), Failure::NoListener),
         ("/ip4/127.0.0.1".to_owned(), no_transport(Way::NoPort)),
         ("/ip4/127.0.0.1/tcp/0".to_owned(), no_transport(Way::NoPort)),
         ("/ip4/0.0.0.0/tcp/4001".to_owned(), no_transport(Way::NoPlace)),

@@ -12,7 +12,7 @@ use kadscope_engine::{
 use libp2p::identity::Keypair;
 
 use crate::common::{
-    NodeHarness,
+    NodeHarness, UNUSED_MEMORY_ADDRESS,
     identity::new_identity,
     key,
     scripted::{
@@ -148,8 +148,10 @@ async fn own_provider_record_is_kept_beside_k_others() {
         |event: &Event| matches!(event, Event::Node(NodeEvent::ProviderAdded(_) | NodeEvent::ProviderRefused { .. }));
     for should_accept in [true, true, false] {
         let client = ScriptedClient::connect(node.address()).await;
-        let provider =
-            encode_field(PROVIDER_PEERS_FIELD, encode_peer(&client.peer_id.to_bytes(), &[encode_address("/memory/7")]));
+        let provider = encode_field(
+            PROVIDER_PEERS_FIELD,
+            encode_peer(&client.peer_id.to_bytes(), &[encode_address(UNUSED_MEMORY_ADDRESS)]),
+        );
         client.request(encode_message(ADD_PROVIDER, &[encode_field(KEY_FIELD, b"film".to_vec()), provider])).await;
 
         let decision = node.wait_for_event(is_decision).await;
@@ -181,10 +183,7 @@ async fn closest_explains_result_for_target_peer() {
             CLOSER_PEERS_FIELD,
             encode_peer(&client_id.to_bytes(), &[client.state.listen_addresses[0].to_vec()]),
         ),
-        encode_field(
-            CLOSER_PEERS_FIELD,
-            encode_peer(&offline_id.to_bytes(), &[encode_address("/memory/4611686018427387904")]),
-        ),
+        encode_field(CLOSER_PEERS_FIELD, encode_peer(&offline_id.to_bytes(), &[encode_address(UNUSED_MEMORY_ADDRESS)])),
     ];
     let response = encode_message(FIND_NODE, &closer_peers);
     let referrer = ScriptedPeer::start(move |_, _| ScriptedResponse::Bytes(response.clone())).await;
