@@ -552,7 +552,9 @@ impl Peers {
 
         let earliest = Instant::now() + MIN_REDIAL_DELAY;
         for (_, redial) in self.redials.entries.iter_mut().filter(|(target, _)| neighbors.contains(target)) {
-            if let (Stage::Due(due), true) = (redial.stage, redial.is_lost()) {
+            if let Stage::Due(due) = redial.stage
+                && redial.is_lost()
+            {
                 let latest = earliest.max(redial.dialed_at + MAX_LONE_INTERVAL);
                 redial.stage = Stage::Due(due.min(latest));
             }
@@ -607,8 +609,8 @@ impl Peers {
     ) {
         let is_in_table = ctx.config.policy.recovers_connections && (is_watched || table::contains(ctx, &peer));
         let is_routine = *failure == Failure::ClosedThere && table::len(ctx) > MAX_SMALL_TABLE;
-        let is_watched = self.is_wanted(ctx, peer) || (is_in_table && !is_routine);
-        if !is_watched {
+        let should_redial = self.is_wanted(ctx, peer) || (is_in_table && !is_routine);
+        if !should_redial {
             self.redials.forget(peer);
         }
         if !matches!(failure, Failure::ClosedThere | Failure::TimedOut | Failure::Unreachable) {
@@ -616,7 +618,7 @@ impl Peers {
         }
 
         let mut targets = self.redials.connected_targets(peer);
-        if is_watched && is_in_table && !self.has_fixed_target(&targets) {
+        if should_redial && is_in_table && !self.has_fixed_target(&targets) {
             targets.push(Target::Peer(peer));
         }
         for target in targets {
