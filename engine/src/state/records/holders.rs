@@ -25,7 +25,7 @@ use crate::{
     event::{NodeIndex, RecordKind},
     format::{format_ago, format_long_duration},
     state::{
-        DemoNetwork, State,
+        DemoNetwork, Query, State,
         demo::{LifecycleState, NodeRole},
         previews::{Preview, preview},
     },
@@ -141,6 +141,11 @@ impl Holders {
 
     pub fn peers_with(&self, holding: Holding) -> impl Iterator<Item = &PeerId> {
         self.peers.iter().filter(move |(_, known)| known.holding == holding).map(|(peer, _)| peer)
+    }
+
+    /// Returns whether this node knows a value that an unread one replaces, from its store or from `query`.
+    pub fn has_earlier_value(&self, query: Option<&Query>) -> bool {
+        self.own.is_some() || query.is_some_and(Query::has_value)
     }
 
     fn expiries(&self) -> impl Iterator<Item = Timestamp> {

@@ -60,17 +60,18 @@ impl<'a> Copies<'a> {
     ) -> Self {
         let state = scene.state;
         let is_storing = query.is_some_and(|query| query.kind.stores() && query.finished.is_none());
-        let Holders { evidence, is_unread, own, peers, .. } = if scene.hides.holders {
+        let holders = if scene.hides.holders {
             Holders::default()
         } else {
             scene.holders(Subject::new(target.kind, &target.key))
         };
+        let has_earlier_value = holders.has_earlier_value(query);
+        let Holders { evidence, is_unread, own, peers, .. } = holders;
         let holdings = peers.into_iter().map(|(peer, known)| (peer, known.holding));
         let checked = holdings.filter(|(_, holding)| !matches!(holding, Holding::Gone | Holding::Unchecked));
         let holdings = checked.chain(own.map(|holding| (state.session.peer, holding))).collect();
 
         let providers = scene.providers(target.kind, &target.key);
-        let has_earlier_value = own.is_some() || query.is_some_and(Query::has_value);
         let mut copies = Self {
             scene,
             target,

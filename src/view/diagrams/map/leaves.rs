@@ -236,7 +236,7 @@ impl RecordFacts {
             RecordKind::Value => scene.state.held_values(key, &holders, scene.now),
             RecordKind::Provider => BTreeMap::new(),
         };
-        let has_earlier_value = holders.own.is_some() || query.is_some_and(Query::has_value);
+        let has_earlier_value = holders.has_earlier_value(query);
         Self { kind: *kind, providers: scene.providers(*kind, key), holders, values, has_earlier_value }
     }
 }
