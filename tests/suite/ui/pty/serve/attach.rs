@@ -58,7 +58,7 @@ fn viewer_has_its_node_watch_the_shown_key() {
     viewer.wait_for("“greeting” is on the only known peer");
     viewer.type_keys(key::ESC);
 
-    peer.attach().run("remove greeting", "✓ ");
+    peer.attach().run("remove greeting", "✓ remove greeting");
     viewer.wait_for("bob dropped a copy");
     viewer.wait_for("no copy");
 }
