@@ -10,7 +10,7 @@ use std::{
 use kadscope_engine::{
     command::ModeChoice,
     data::{LockOwner, SharedDataDir},
-    dht::{Failure, Kind, Multiaddr, NodeEvent, RECORD_TTL, Version},
+    dht::{Failure, Key, Kind, Multiaddr, NodeEvent, RECORD_TTL, Version},
     event::{Event, SelectedNetwork},
     node::{Config, DataOptions},
     state::{State, notices::NoticeKind},
@@ -391,16 +391,24 @@ async fn publisher_sends_again_what_is_missing_and_overwrites_nothing() {
 
     machine.may_move = true;
     let mut node = machine.start(|config| config.peers = vec![first.address(), second.address()]).await;
+    for peer in [&mut first, &mut second] {
+        peer.wait_for_state(|state| held_value(state, "missing").as_deref() == Some("1")).await;
+    }
     second.wait_for_state(|state| state.records.len() == 3).await;
-    assert_eq!(held_value(&second.state, "missing").as_deref(), Some("1"));
+
+    // A peer that identifies itself late gets its copy from a query of its own.
+    let sent_keys = |state: &State| -> Vec<Key> {
+        let republishes = state.queries.iter().filter(|query| query.kind == Kind::Republish);
+        republishes.flat_map(|query| vec![query.key.clone(); query.requests as usize]).collect()
+    };
     node.wait_for_state(|state| {
         let is_checked = |name| finished_queries(state, Kind::Get, name) == 1;
-        is_checked("contested") && is_checked("intact") && finished_queries(state, Kind::Republish, "missing") == 1
+        is_checked("contested") && is_checked("intact") && sent_keys(state).len() >= 2
     })
     .await;
     // The queue is scanned every second.
     node.process_events_for(Duration::from_millis(1_500)).await;
-    assert_eq!(node.state.queries.iter().filter(|query| query.kind == Kind::Republish).count(), 1);
+    assert_eq!(sent_keys(&node.state), [key("missing"), key("missing")]);
     assert_eq!(finished_queries(&node.state, Kind::Reprovide, "film"), 1);
 }
 
