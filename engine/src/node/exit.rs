@@ -10,14 +10,19 @@ use tokio::{
 };
 
 use super::{
-    Error, ExitWait, MAX_PEER_WAIT, Node, behaviour::BehaviourEvent, round_trips::Wait, upkeep::HANDOVER_TIMEOUT,
+    Error, ExitWait, MAX_PEER_WAIT, Node,
+    behaviour::BehaviourEvent,
+    exchanges::ExchangeId,
+    round_trips::Wait,
+    upkeep::HANDOVER_TIMEOUT,
+    version_protocol::{self, Request},
 };
 use crate::{
     dht::{Key, Mode, Multiaddr, PeerId},
     event::Warning,
 };
 
-/// How long a node waits for its goodbye to be sent to all peers. Opening its stream takes a round trip.
+/// How long a node waits for its goodbye to reach all peers. Opening its stream takes a round trip.
 const GOODBYE_TIMEOUT: Wait = Wait { at_least: Duration::from_millis(400), round_trips: 2 };
 /// A lost goodbye costs a peer only a failed dial, so it is not worth more than this.
 const MAX_GOODBYE_TIMEOUT: Duration = Duration::from_millis(1_500);
@@ -130,13 +135,28 @@ impl Node {
         self.ctx.kad().set_mode(Some(kad::Mode::Client));
         let longest = untold.iter().filter_map(|peer| self.ctx.kademlia().round_trip(peer)).max();
         let deadline = Instant::now() + GOODBYE_TIMEOUT.given(longest).min(MAX_GOODBYE_TIMEOUT);
+        let mut confirmations: HashSet<ExchangeId> = HashSet::new();
         while !untold.is_empty()
             && let Some(event) = self.next_event_before(deadline).await
         {
-            if let SwarmEvent::Behaviour(BehaviourEvent::Identify(identify::Event::Pushed { peer_id, .. }))
-            | SwarmEvent::ConnectionClosed { peer_id, num_established: 0, .. } = event
-            {
-                untold.remove(&peer_id);
+            match event {
+                // A peer drops a goodbye that it reads together with the close, and identify has no acknowledgment.
+                // The response to a later request serves as one. A second push would hit go-libp2p's rate limit.
+                SwarmEvent::Behaviour(BehaviourEvent::Identify(identify::Event::Pushed { peer_id, .. }))
+                    if self.queries.upkeep().is_some_and(|upkeep| upkeep.may_have_versions(&peer_id)) =>
+                {
+                    confirmations.insert(self.ctx.send_version_request(peer_id, Request::empty()));
+                }
+                SwarmEvent::Behaviour(BehaviourEvent::Versions(version_protocol::Event::Finished {
+                    peer, id, ..
+                })) if confirmations.contains(&id) => {
+                    untold.remove(&peer);
+                }
+                SwarmEvent::Behaviour(BehaviourEvent::Identify(identify::Event::Pushed { peer_id, .. }))
+                | SwarmEvent::ConnectionClosed { peer_id, num_established: 0, .. } => {
+                    untold.remove(&peer_id);
+                }
+                _ => {}
             }
         }
         let deadline = Instant::now() + FLUSH_TIME;

@@ -40,9 +40,13 @@ pub(super) type Request = Message<Item>;
 pub(super) type Response = Message<Reply>;
 
 impl Request {
+    pub(super) fn empty() -> Self {
+        Self { clock: Version::from_time(time_of_day::now()), items: Vec::new() }
+    }
+
     /// Returns a request that only asks what the peer holds.
     pub(super) fn for_stamp_of(key: &Key) -> Self {
-        Self { clock: Version::from_time(time_of_day::now()), items: vec![Item { key: key.clone(), offer: None }] }
+        Self { items: vec![Item { key: key.clone(), offer: None }], ..Self::empty() }
     }
 }
 

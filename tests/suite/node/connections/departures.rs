@@ -1,5 +1,12 @@
 //! Tests what the peers of a node see when it quits, becomes a client, or restarts.
 
+use std::{
+    io::{self, Read as _, Write as _},
+    net::{Shutdown, TcpStream},
+    thread,
+    time::Duration,
+};
+
 use kadscope::report::{self, SessionView};
 use kadscope_engine::{
     command::{ChangeFilter, Listing},
@@ -8,8 +15,12 @@ use kadscope_engine::{
     node::Config,
     state::{DemoNetwork, Peer, State},
 };
+use libp2p::multiaddr::Protocol;
 
-use crate::common::{NodeHarness, assertions::assert_contains, identity::new_identity, is_linux, reserve_port};
+use crate::{
+    common::{NodeHarness, assertions::assert_contains, identity::new_identity, is_linux, reserve_port},
+    node::reporting::reasons::spawn_tcp_server,
+};
 
 /// Starts a node that joins through `observer`, and waits until that has identified it as a server.
 async fn join(observer: &mut NodeHarness, configure: impl FnOnce(&mut Config)) -> NodeHarness {
@@ -62,6 +73,46 @@ async fn goodbye_counts_if_it_arrives_on_two_connections() {
         }
     }
     assert!(state.peers.get(&peer).is_some_and(Peer::has_left));
+}
+
+/// Starts a proxy that holds back what its clients send until they pause or close, and returns its port.
+fn spawn_batching_proxy(target_port: u16) -> u16 {
+    const MIN_PAUSE: Duration = Duration::from_millis(50);
+
+    spawn_tcp_server(move |client| {
+        let target = TcpStream::connect(("127.0.0.1", target_port)).expect("the target should be listening");
+        client.set_read_timeout(Some(MIN_PAUSE)).expect("failed to set a timeout");
+        thread::scope(|scope| {
+            scope.spawn(|| io::copy(&mut &target, &mut &client));
+            loop {
+                let mut batch = Vec::new();
+                let is_paused = (&client).read_to_end(&mut batch).is_err_and(|error| is_timeout(&error));
+                if (&target).write_all(&batch).is_err() || !is_paused {
+                    break;
+                }
+            }
+            let _ = target.shutdown(Shutdown::Both);
+        });
+    })
+}
+
+fn is_timeout(error: &io::Error) -> bool {
+    matches!(error.kind(), io::ErrorKind::WouldBlock | io::ErrorKind::TimedOut)
+}
+
+/// A busy peer, or one on Wi-Fi, reads at once what was sent some milliseconds apart.
+#[tokio::test]
+async fn goodbye_reaches_a_peer_that_reads_in_batches() {
+    let mut observer = NodeHarness::start().await;
+    let Some(Protocol::Tcp(port)) = observer.address().iter().nth(1) else { panic!("the node should use TCP") };
+    let mut node = NodeHarness::start().await;
+    let peer = node.state.session.peer;
+    node.run_ok(&format!("dial 127.0.0.1:{}", spawn_batching_proxy(port))).await;
+    observer.wait_for_state(|state| state.peers.server_count() == 1).await;
+
+    node.stop().await;
+    observer.wait_for_event(|event| matches!(event, Event::Node(NodeEvent::Disconnected { .. }))).await;
+    assert!(observer.state.peers.get(&peer).is_some_and(Peer::has_left), "{}", observer.last_events());
 }
 
 #[tokio::test]
