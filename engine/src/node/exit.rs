@@ -23,6 +23,9 @@ use crate::{
 };
 
 /// How long a node waits for its goodbye to reach all peers. Opening its stream takes a round trip.
+///
+/// The confirmation takes two more. A distant peer's is not worth that wait, and the peer still has a round trip in
+/// which to read the goodbye.
 const GOODBYE_TIMEOUT: Wait = Wait { at_least: Duration::from_millis(400), round_trips: 2 };
 /// A lost goodbye costs a peer only a failed dial, so it is not worth more than this.
 const MAX_GOODBYE_TIMEOUT: Duration = Duration::from_millis(1_500);
