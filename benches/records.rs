@@ -149,7 +149,7 @@ fn record_event(index: usize, peers: &[PeerId]) -> Event {
     Event::Node(NodeEvent::RecordStored(Box::new(StoredRecord {
         value: Some(b"a value of some length".to_vec()),
         publisher: from,
-        expires_in: Some(Duration::from_secs(48 * 60 * 60)),
+        expires_in: Some(Duration::from_hours(48)),
         how: Some(RecordOrigin::Put),
         from,
         ..StoredRecord::new(Key::new(format!("the key of record {index}")), 22)

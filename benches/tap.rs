@@ -24,6 +24,7 @@
 //! reliable result is the median, over all pairs, of a node's time divided by that of bare kad in the same pair. Other
 //! load on the machine affects both of these times alike.
 
+#![expect(unreachable_code, reason = "`derive(NetworkBehaviour)` wraps events that cannot occur")]
 #![expect(clippy::print_stdout, reason = "benchmarks print their results")]
 
 use std::{

@@ -13,6 +13,7 @@
 //! On startup, the program prints a `kadscope attach` command. Run that in a third terminal to watch the node. The
 //! three lines that add the tap are numbered in the comments below.
 
+#![expect(unreachable_code, reason = "`derive(NetworkBehaviour)` wraps events that cannot occur")]
 #![expect(clippy::print_stdout, reason = "the example prints its results")]
 
 use std::{env, error::Error, io, pin::pin, process, thread};

@@ -26,7 +26,7 @@ const NO_CERTIFICATE: &str =
     "expected a certificate in PEM format, enclosed in BEGIN CERTIFICATE and END CERTIFICATE lines";
 
 /// The longest time before its certificate expires that a node starts to warn.
-const MAX_WARNING_PERIOD: Duration = Duration::from_secs(7 * 24 * 60 * 60);
+const MAX_WARNING_PERIOD: Duration = Duration::from_hours(7 * 24);
 
 /// The files that `--certificate` names, and the certificates that were last loaded from them.
 ///

@@ -380,7 +380,7 @@ fn parse_with_config(args: &[OsString], default_config: Option<&ConfigLocation>)
 fn parse_args(args: &[OsString]) -> Result<Arguments, clap::Error> {
     let matches = help::shorten(Arguments::command()).try_get_matches_from(values::join_tcp_address(args))?;
     let mut arguments = Arguments::from_arg_matches(&matches)?;
-    arguments.demo = arguments.subcommand.as_ref().map(Subcommands::demo_options).unwrap_or_default();
+    arguments.demo = arguments.subcommand.as_ref().map_or_default(Subcommands::demo_options);
     if let Some(options) = arguments.subcommand.as_mut().and_then(Subcommands::options_mut) {
         arguments.options = arguments.options.merge(mem::take(options));
     }

@@ -45,7 +45,7 @@ pub struct History {
 impl History {
     /// Loads the history from its default location.
     pub fn load() -> Self {
-        default_path().map(Self::from_path).unwrap_or_default()
+        default_path().map_or_default(Self::from_path)
     }
 
     fn from_path(path: PathBuf) -> Self {

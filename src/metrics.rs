@@ -79,7 +79,7 @@ fn encode_state(encoder: &mut DescriptorEncoder, state: &State) -> fmt::Result {
     encode_request_counts(encoder, &state.requests)?;
     encode_request_durations(encoder, &state.requests)?;
     if !state.session.is_demo() {
-        encode_traffic(encoder, state.traffic.map(|report| report.totals).unwrap_or_default())?;
+        encode_traffic(encoder, state.traffic.map_or_default(|report| report.totals))?;
     }
 
     let bucket_sizes = (0..state.buckets.depth()).map(|cpl| {

@@ -117,7 +117,7 @@ impl Readiness {
         if !observed.read(has_found_peer) {
             let limit = format_exact_duration(self.limit.duration);
             let prefix = if has_timed_out { format!("no peer found within {limit}; ") } else { String::new() };
-            let reason = observed.read(State::explain_no_peers).map(|reason| format!(". {reason}")).unwrap_or_default();
+            let reason = observed.read(State::explain_no_peers).map_or_default(|reason| format!(". {reason}"));
             return print_message(&format!("{prefix}continuing without peers{reason}"));
         }
 

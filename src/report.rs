@@ -132,7 +132,7 @@ fn format_record(record: &RecordEntry, state: &State, demo: &DemoNetwork, now: T
         Some(remaining) if remaining < MAX_EXPIRY_IN_SECONDS => format!("expires in {} s", remaining.as_secs()),
         Some(remaining) => format!("expires in {}", format_long_duration(remaining.as_secs())),
     };
-    let value = record.value.as_deref().map(|value| format!(", value {}", preview_value(value))).unwrap_or_default();
+    let value = record.value.as_deref().map_or_default(|value| format!(", value {}", preview_value(value)));
     format!("{title}: {origin}, {expiry}{value}")
 }
 
@@ -146,9 +146,9 @@ fn format_peers(SessionView { state, demo, now, .. }: SessionView) -> String {
             PeerStatus::Unreachable => "not connected (unreachable)",
             PeerStatus::Known => "not connected",
         };
-        let agent = peer.agent.as_deref().map(|agent| format!(", {agent}")).unwrap_or_default();
-        let claim = peer.name.as_deref().map(|name| format!(", claims the name {name}")).unwrap_or_default();
-        let role = peer.other_role(now).map(|role| format!(", {role}")).unwrap_or_default();
+        let agent = peer.agent.as_deref().map_or_default(|agent| format!(", {agent}"));
+        let claim = peer.name.as_deref().map_or_default(|name| format!(", claims the name {name}"));
+        let role = peer.other_role(now).map_or_default(|role| format!(", {role}"));
         lines.push(format!("{}: {status}, cpl {}{agent}{claim}{role}", peer_name(demo, &peer.id), peer.cpl));
     }
     lines.join("\n")

@@ -13,12 +13,13 @@ concurrency:
   cancel-in-progress: true
 
 jobs:
-  # New versions of Rust add lints, so this job uses a fixed one. A rust-toolchain.toml would impose it on users too.
+  # New versions of Rust add lints, so this job uses the `rust-version` of Cargo.toml. A rust-toolchain.toml would
+  # impose it on users too.
   lint:
     runs-on: ubuntu-latest
     timeout-minutes: 60
     env:
-      RUSTUP_TOOLCHAIN: "1.95.0"
+      RUSTUP_TOOLCHAIN: "1.100.1"
     steps:
       - uses: actions/checkout@v7
       - run: rustup toolchain install "$RUSTUP_TOOLCHAIN" --profile minimal --component clippy --component rustfmt
@@ -62,14 +63,3 @@ jobs:
       - run: rustup default stable
       - uses: Swatinem/rust-cache@v2
       - run: cargo test --locked
-
-  # The `rust-version` of Cargo.toml.
-  oldest:
-    runs-on: ubuntu-latest
-    timeout-minutes: 60
-    steps:
-      - uses: actions/checkout@v7
-      - run: rustup toolchain install 1.88 --profile minimal
-      - run: rustup default 1.88
-      - uses: Swatinem/rust-cache@v2
-      - run: cargo check --locked

@@ -242,7 +242,7 @@ impl DataDir {
 
     /// Returns the earlier values of a key that could be mistaken for newer ones.
     pub fn replaced_values(&self, key: &Key) -> ReplacedValues {
-        self.journal.records().get(RecordKind::Value, key).map(|record| record.replaced.clone()).unwrap_or_default()
+        self.journal.records().get(RecordKind::Value, key).map_or_default(|record| record.replaced.clone())
     }
 
     /// Returns `true` if `publisher` has sent a record to other peers, even if its clock was wrong at the time.

@@ -70,7 +70,7 @@ mod tests {
 
     #[test]
     fn time_has_date_and_zone() {
-        let text = format_date_time(SystemTime::UNIX_EPOCH + Duration::from_secs(86_400));
+        let text = format_date_time(SystemTime::UNIX_EPOCH + Duration::from_hours(24));
         assert_eq!(text.len(), "1970-01-02 00:00:00 +00:00".len(), "{text}");
         assert!(text.contains(&format_time(SystemTime::UNIX_EPOCH)), "{text}");
     }
@@ -85,7 +85,7 @@ mod tests {
 
             // A day has 25 hours when daylight saving time ends.
             let age = end.duration_since(occurrence).expect("the time is not after the end");
-            assert!(age <= Duration::from_secs(25 * 3_600), "{age:?}");
+            assert!(age <= Duration::from_hours(25), "{age:?}");
         }
     }
 }

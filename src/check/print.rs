@@ -136,7 +136,7 @@ impl<W: Write> Printer<W> {
         if self.config.json || self.config.quiet || !needs_header {
             return Ok(());
         }
-        let seed = session.seed.map(|seed| format!(", seed {seed}")).unwrap_or_default();
+        let seed = session.seed.map_or_default(|seed| format!(", seed {seed}"));
         writeln!(
             self.out,
             "{}   peer {}{seed}",

@@ -31,7 +31,7 @@ pub(super) fn shorten(command: Command) -> Command {
         let is_shared = arg.get_help_heading().is_some() || arg.is_global_set();
         arg.hide_short_help(is_shared && !is_common)
     };
-    let examples = command.get_after_help().map(ToString::to_string).unwrap_or_default();
+    let examples = command.get_after_help().map_or_default(ToString::to_string);
     // The program's own help needs the lines for its list of commands.
     let ending = if command.has_subcommands() { MORE_HELP.to_owned() } else { format!("{examples}\n\n{MORE_HELP}") };
     command.mut_args(hide_unless_common).after_help(ending).after_long_help(examples).mut_subcommands(shorten)

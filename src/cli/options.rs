@@ -65,7 +65,7 @@ const PUBLIC_ALPHA: usize = 10;
 ///
 /// A node only notices at once that a peer has stopped if they are connected. The timeout is longer than the five
 /// minutes between automatic bootstraps, so their traffic keeps the connections open.
-const INSPECT_IDLE_TIMEOUT: Duration = Duration::from_secs(10 * 60);
+const INSPECT_IDLE_TIMEOUT: Duration = Duration::from_mins(10);
 
 /// A shorter `--republish` is raised to this. libp2p-kad panics if an interval is over as soon as it has begun.
 const MIN_REPUBLISH_INTERVAL: Duration = Duration::from_millis(100);

@@ -121,8 +121,8 @@ fn format_copies(state: &State, demo: &DemoNetwork, query: QueryId) -> Vec<Strin
             None if values_differ => Some(preview_value(value)),
             _ => None,
         });
-        let value = value.map(|value| format!(": {value}")).unwrap_or_default();
-        let failure = copy.failure.as_ref().map(|failure| format!(": {failure}")).unwrap_or_default();
+        let value = value.map_or_default(|value| format!(": {value}"));
+        let failure = copy.failure.as_ref().map_or_default(|failure| format!(": {failure}"));
         lines.push(format!("  #{rank:<3} {} {}{value}{failure}", peer_name(demo, &copy.peer), mark.label(rounds.kind)));
     }
     lines.extend(format_provider_checks(state, demo, copies));

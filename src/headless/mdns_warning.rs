@@ -19,7 +19,7 @@ pub(super) fn warning_for_query(state: &State, query: QueryId) -> Option<String>
         .filter_map(|peer| state.peers.get(&peer.id))
         .find(|peer| peer.sources.contains(&Via::Mdns) && !peer.sources.contains(&Via::Dial))?;
 
-    let location = peer.addresses.first().map(|address| format!(" at {address}")).unwrap_or_default();
+    let location = peer.addresses.first().map_or_default(|address| format!(" at {address}"));
     Some(format!(
         "{}{location} is responding to queries. That peer was discovered by mDNS and may belong to another test. To \
          isolate this node, use --no-mdns or a unique --protocol",

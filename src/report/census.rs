@@ -128,7 +128,7 @@ mod tests {
 
     #[test]
     fn crawl_before_the_history_is_mentioned() {
-        let now = Timestamp::from(Duration::from_secs(900));
+        let now = Timestamp::from(Duration::from_mins(15));
         let mut state = State::new(SessionInfo::new(PeerId::random()));
         state.apply(&Event::EarlierCrawl { ago: Duration::from_secs(600) }, now);
 

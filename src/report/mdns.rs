@@ -57,7 +57,7 @@ impl MdnsList {
             text: describe_announcement(announcement, now),
         });
         let ignored = state.mdns.ignored.iter().map(|(message, at)| {
-            let sender = message.peer.map(|peer| format!(" ({})", peer_name(&peer))).unwrap_or_default();
+            let sender = message.peer.map_or_default(|peer| format!(" ({})", peer_name(&peer)));
             Entry {
                 label: format!("{}{sender}", message.from),
                 text: format!("{}, {}", message.reason, format_ago(*at, now)),
@@ -79,7 +79,7 @@ pub fn describe_announcement(announcement: &ReceivedAnnouncement, now: Timestamp
         None if announcement.expires_at > now => "expires now".to_owned(),
         None => "expired".to_owned(),
     };
-    let problem = announcement.unusable.map(|reason| format!(": {reason}")).unwrap_or_default();
+    let problem = announcement.unusable.map_or_default(|reason| format!(": {reason}"));
     format!("from {}, {}, {expiry}{problem}", announcement.sender, format_ago(announcement.received_at, now))
 }
 

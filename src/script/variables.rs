@@ -78,7 +78,7 @@ fn hop_count(query: &Query) -> usize {
 }
 
 fn format_feedback(given: Option<usize>, variable: ScriptVariable, correct: usize, reason: Option<String>) -> String {
-    let explanation = reason.map(|text| format!(" ({text})")).unwrap_or_default();
+    let explanation = reason.map_or_default(|text| format!(" ({text})"));
     // The question of a prediction is no longer on the screen, so its feedback has to say what it is about.
     let solution = match variable {
         ScriptVariable::Hops => format!("lookup took {}", pluralize(correct, "hop")),

@@ -6,7 +6,7 @@ use crate::{certificate::CertificateFiles, stderr};
 use kadscope_engine::event::Warning;
 
 /// How often the same warning about an expiring certificate is repeated.
-const REMINDER_INTERVAL: Duration = Duration::from_secs(24 * 60 * 60);
+const REMINDER_INTERVAL: Duration = Duration::from_hours(24);
 
 pub(super) struct CertificateMonitor {
     files: CertificateFiles,

@@ -23,7 +23,7 @@ use kadscope_engine::{
 
 const NODES_PER_STEP: usize = 4;
 /// An older time of day could be taken for today's.
-const MAX_AGE_FOR_CLOCK: Duration = Duration::from_secs(12 * 60 * 60);
+const MAX_AGE_FOR_CLOCK: Duration = Duration::from_hours(12);
 
 /// Everything that a frame is drawn from.
 #[derive(Clone, Copy)]

@@ -192,7 +192,7 @@ impl<S: RecordStore + Send + 'static> Tap<S> {
 
     /// Returns the reports that were collected since the last call.
     pub fn take_reports(&mut self) -> Vec<Report> {
-        self.reader.as_mut().map(Reader::take_reports).unwrap_or_default()
+        self.reader.as_mut().map_or_default(Reader::take_reports)
     }
 
     /// Reports the queries that have just been started, including those that will end without contacting a peer.
@@ -221,7 +221,7 @@ impl<S: RecordStore + Send + 'static> Tap<S> {
     /// Returns the requests to `peer` whose responses a query is still waiting for.
     #[must_use]
     pub fn awaited_requests(&self, peer: PeerId) -> Vec<(QueryId, RpcKind)> {
-        self.reader.as_ref().map(|reader| reader.awaited_requests(peer)).unwrap_or_default()
+        self.reader.as_ref().map_or_default(|reader| reader.awaited_requests(peer))
     }
 
     /// Returns the key that a running query is currently looking up.

@@ -63,7 +63,7 @@ pub(crate) fn test_timeout() -> Duration {
 }
 
 /// The limit for something that consists of many waits, such as the life of a process or a whole lesson.
-pub(crate) const SESSION_TIMEOUT: Duration = Duration::from_secs(900);
+pub(crate) const SESSION_TIMEOUT: Duration = Duration::from_mins(15);
 
 /// A memory address without a listener. All tests share the memory ports, and demo networks count theirs up from 1.
 pub(crate) const UNUSED_MEMORY_ADDRESS: &str = "/memory/1125899906842624";

@@ -258,7 +258,7 @@ impl Network {
 
     fn spawn(&mut self, nodes: Newcomers, is_paused: bool, contact: Option<NodeSelector>) -> CommandResult {
         let contact = contact.map(|selector| self.resolve_contact(selector)).transpose()?;
-        let through = contact.map(|contact| format!(" through {}", self.name(contact))).unwrap_or_default();
+        let through = contact.map_or_default(|contact| format!(" through {}", self.name(contact)));
         let mut node_indices = Vec::new();
         for number in self.number_newcomers(nodes)? {
             let node_index = self

@@ -129,7 +129,7 @@ fn format_memory_error(
     let nodes = pluralize(count, "more node");
     let needed = format_bytes(footprint.bytes().saturating_mul(count as u64));
     let when = if footprint == Footprint::Joining { " while their connections are open" } else { "" };
-    let free = available_bytes.map(|bytes| format!(", but only {} is free", format_bytes(bytes))).unwrap_or_default();
+    let free = available_bytes.map_or_default(|bytes| format!(", but only {} is free", format_bytes(bytes)));
     let advice = match allowed_count {
         0 => "No nodes can be started right now".to_owned(),
         _ => format!("You can start at most {allowed_count} right now"),

@@ -31,9 +31,9 @@ pub const TOTAL_TIMEOUT: Duration = Duration::from_secs(80);
 /// peer would delay it by ten seconds.
 pub const STEP_TIMEOUT: Duration = Duration::from_secs(3);
 /// libp2p-kad's default interval for replicating the records of other peers.
-pub const REPLICATION_INTERVAL: Duration = Duration::from_secs(60 * 60);
+pub const REPLICATION_INTERVAL: Duration = Duration::from_hours(1);
 /// libp2p-kad's default interval for republishing the local node's provider records.
-pub const REPROVIDE_INTERVAL: Duration = Duration::from_secs(12 * 60 * 60);
+pub const REPROVIDE_INTERVAL: Duration = Duration::from_hours(12);
 
 /// The size in bytes of the largest value that a node reports in full. It is kad's default limit on a message.
 pub const MAX_REPORTED_VALUE: usize = 16 * 1_024;

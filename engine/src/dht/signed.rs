@@ -399,7 +399,7 @@ mod tests {
 
     /// Returns a fixed time in 2025.
     fn now() -> SystemTime {
-        SystemTime::UNIX_EPOCH + Duration::from_secs(20_300 * 24 * 60 * 60)
+        SystemTime::UNIX_EPOCH + Duration::from_hours(20_300 * 24)
     }
 
     #[test]

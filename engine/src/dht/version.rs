@@ -8,7 +8,7 @@ use sha2::{Digest as _, Sha256};
 
 /// How far ahead of the clock a version may be. This allows for a clock that starts in 1970. A fixed limit would let a
 /// peer send the highest version, and so block every later `put`.
-const MAX_LEAD: Duration = Duration::from_secs(100 * 365 * 24 * 60 * 60);
+const MAX_LEAD: Duration = Duration::from_hours(100 * 365 * 24);
 
 /// The time of a `put` in milliseconds since 1970, raised above the versions that the `put` has seen.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Default, Serialize, Deserialize)]

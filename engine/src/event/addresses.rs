@@ -59,8 +59,7 @@ impl AddressReport {
 
     /// Describes the result, without the address.
     pub fn describe_result(&self) -> String {
-        let cause =
-            self.failure.as_ref().map(|failure| format!(": {}", describe_obstacle(failure))).unwrap_or_default();
+        let cause = self.failure.as_ref().map_or_default(|failure| format!(": {}", describe_obstacle(failure)));
         match (self.status, &self.failure) {
             (DialStatus::Reached, _) => "reached".to_owned(),
             (DialStatus::NoReservation, _) => "the relay has no reservation for it".to_owned(),

@@ -22,7 +22,7 @@ pub enum DataWarning {
     #[error(
         "another program moved or changed {file}. The node has rewritten it with all its records. Exclude this file \
          from log rotation{}",
-        .aside.as_ref().map(|aside| format!(". The changed file was moved to {aside}")).unwrap_or_default()
+        .aside.as_ref().map_or_default(|aside| format!(". The changed file was moved to {aside}"))
     )]
     #[strum(serialize = "data_replaced")]
     Replaced {
@@ -64,7 +64,7 @@ pub enum DataWarning {
     #[error(
         "cannot restore everything from {file}: {reason}. The file will be replaced{}. This node's own records are \
          not affected",
-        .aside.as_ref().map(|aside| format!(", and a copy is kept as {aside}")).unwrap_or_default()
+        .aside.as_ref().map_or_default(|aside| format!(", and a copy is kept as {aside}"))
     )]
     #[strum(serialize = "cache_unreadable")]
     CacheUnreadable { file: String, reason: String, aside: Option<String> },

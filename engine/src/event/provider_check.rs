@@ -84,8 +84,7 @@ impl ProviderCheck {
 
     /// Describes the status and its cause. The text can follow a form of "to be".
     pub fn describe_status(&self) -> String {
-        let cause =
-            self.failure.as_ref().map(|failure| format!(": {}", describe_obstacle(failure))).unwrap_or_default();
+        let cause = self.failure.as_ref().map_or_default(|failure| format!(": {}", describe_obstacle(failure)));
         match (self.status, self.relay()) {
             (ProviderStatus::Reached, Some(relay)) => format!("reachable through relay {}", short_id(&relay)),
             (ProviderStatus::Reached, None) => "reachable".to_owned(),
@@ -98,8 +97,8 @@ impl ProviderCheck {
 
     /// Describes the status, and where and how fast the provider was reached.
     pub fn describe(&self) -> String {
-        let time = self.connect_time.map(|time| format!(" in {}", format_short_duration(time))).unwrap_or_default();
-        let place = self.address.as_ref().map(|address| format!(" at {address}")).unwrap_or_default();
+        let time = self.connect_time.map_or_default(|time| format!(" in {}", format_short_duration(time)));
+        let place = self.address.as_ref().map_or_default(|address| format!(" at {address}"));
         format!("{}{time}{place}", self.describe_status())
     }
 }

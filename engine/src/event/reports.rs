@@ -102,10 +102,8 @@ impl KeyReport {
     fn describe_value(&self) -> String {
         match &self.value {
             Some(value) => {
-                let expiry = self
-                    .expires_in
-                    .map(|ttl| format!(" (expires in {})", format_short_duration(ttl)))
-                    .unwrap_or_default();
+                let expiry =
+                    self.expires_in.map_or_default(|ttl| format!(" (expires in {})", format_short_duration(ttl)));
                 format!("value {}{expiry}", describe_record_value(&self.key, value, None))
             }
             None if self.unanswered.contains(&RpcKind::GetValue) => "no response to GET_VALUE".to_owned(),
@@ -224,7 +222,7 @@ impl RemoteTable {
 impl From<&PingReport> for Message {
     fn from(report: &PingReport) -> Self {
         let PingReport { peer, connect, identify, round_trips, role, other_protocol, failure } = report;
-        let mut message = peer.map(|peer| Self::from(peer) + ": ").unwrap_or_default();
+        let mut message = peer.map_or_default(|peer| Self::from(peer) + ": ");
 
         message += match (connect.map(format_short_duration), identify.map(format_short_duration)) {
             (Some(connect), Some(identify)) => format!("connected in {connect}, identified after {identify}"),
@@ -233,7 +231,7 @@ impl From<&PingReport> for Message {
                 format!("refused a second connection{CONNECTION_LIMIT_HINT}. On the existing connection")
             }
             (None, _) => {
-                let reason = failure.as_ref().map(|failure| format!(": {failure}")).unwrap_or_default();
+                let reason = failure.as_ref().map_or_default(|failure| format!(": {failure}"));
                 return message + "could not connect" + reason;
             }
         };

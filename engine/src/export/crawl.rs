@@ -103,7 +103,7 @@ fn reach_label(crawl: &Crawl, crawled: &CrawledPeer) -> &'static str {
 }
 
 fn protocols<'a>(crawl: &'a Crawl, crawled: &CrawledPeer) -> Vec<&'a str> {
-    crawled.protocols.map(|set| crawl.protocols.get(set).split('\n').collect()).unwrap_or_default()
+    crawled.protocols.map_or_default(|set| crawl.protocols.get(set).split('\n').collect())
 }
 
 /// Formats a crawl as CSV (RFC 4180), with one row per peer.
@@ -118,12 +118,12 @@ fn csv_row(crawl: &Crawl, crawled: &CrawledPeer, demo: &DemoNetwork) -> [String;
         peer_id_string(&crawled.peer),
         demo.name(&crawled.peer).unwrap_or_default(),
         reach_label(crawl, crawled).to_owned(),
-        crawled.address.as_ref().map(ToString::to_string).unwrap_or_default(),
-        crawled.agent.map(|agent| crawl.agents.get(agent).to_owned()).unwrap_or_default(),
+        crawled.address.as_ref().map_or_default(ToString::to_string),
+        crawled.agent.map_or_default(|agent| crawl.agents.get(agent).to_owned()),
         protocols(crawl, crawled).join(" "),
-        crawled.table.as_ref().map(|table| table.len().to_string()).unwrap_or_default(),
+        crawled.table.as_ref().map_or_default(|table| table.len().to_string()),
         if crawl.plan.read_tables { crawled.in_degree.to_string() } else { String::new() },
-        crawled.failure.as_ref().map(|failure| failure.code().to_owned()).unwrap_or_default(),
+        crawled.failure.as_ref().map_or_default(|failure| failure.code().to_owned()),
         crawled.name.as_deref().unwrap_or_default().to_owned(),
     ]
 }
@@ -165,7 +165,7 @@ pub(super) fn format_dot(crawl: &Crawl, demo: &DemoNetwork) -> String {
         let name = demo.short_name(&crawled.peer);
         let style = if crawled.reachability == Reachability::Unreachable { ", style=dashed" } else { "" };
         let claim = crawled.name.as_ref().map(|name| name.replace('\\', r"\\").replace('"', "\\\""));
-        let claim = claim.map(|name| format!(", claimed_name=\"{name}\"")).unwrap_or_default();
+        let claim = claim.map_or_default(|name| format!(", claimed_name=\"{name}\""));
         let _ = writeln!(graph, "  p{index} [label=\"{name}\", tooltip=\"{}\"{style}{claim}];", crawled.peer);
     }
     for (index, crawled) in crawl.peers.iter().enumerate() {

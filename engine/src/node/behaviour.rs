@@ -1,5 +1,7 @@
 //! The network behaviour of a node: Kademlia (wrapped by the tap), identify, ping, AutoNAT, mDNS and connection limits.
 
+#![expect(unreachable_code, reason = "`derive(NetworkBehaviour)` wraps events that cannot occur")]
+
 mod autonat;
 mod boxed;
 mod keep_alive;
@@ -41,7 +43,7 @@ const MAX_PENDING_CONNECTIONS: u32 = 512;
 const OPEN_FILES_DIVISOR: u64 = 8;
 /// Long enough to disable kad's query timeout in practice. [`Kademlia`] enforces its own timeout instead, which does
 /// not count the time during which the node is paused.
-const KAD_QUERY_TIMEOUT: Duration = Duration::from_secs(24 * 60 * 60);
+const KAD_QUERY_TIMEOUT: Duration = Duration::from_hours(24);
 
 #[derive(NetworkBehaviour)]
 pub(super) struct Behaviour {

@@ -40,7 +40,7 @@ use monitor::InterfaceMonitor;
 /// How often the node retries listening on a missing address.
 const RETRY_INTERVAL: Duration = Duration::from_secs(1);
 /// The minimum time between two warnings that the open file limit has been reached.
-const FILE_SHORTAGE_WARNING_INTERVAL: Duration = Duration::from_secs(60 * 60);
+const FILE_SHORTAGE_WARNING_INTERVAL: Duration = Duration::from_hours(1);
 
 /// The state of a node's listeners.
 pub(super) struct Listeners {

@@ -159,7 +159,7 @@ impl Peers {
 
     /// Returns the known quirks of a connected peer's implementation.
     pub(super) fn quirks(&self, peer: &PeerId) -> AgentQuirks {
-        self.connected.get(peer).map(|connected| connected.quirks).unwrap_or_default()
+        self.connected.get(peer).map_or_default(|connected| connected.quirks)
     }
 
     pub(super) fn on_connection_established(

@@ -59,7 +59,7 @@ impl Policy {
         is_simulated: false,
         extends_kad: true,
         starts_settled: false,
-        bootstrap_interval: Some(Duration::from_secs(5 * 60)),
+        bootstrap_interval: Some(Duration::from_mins(5)),
         refills_table: true,
         skips_second_bootstrap: true,
         refreshes_full_buckets: false,

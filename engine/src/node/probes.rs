@@ -372,7 +372,7 @@ fn unreachable_reply(peer: Option<PeerId>, failure: Failure, status: Option<Conn
     let text = if let (Some(peer), Some(ConnectionStatus::Silent)) = (peer, status) {
         Message::from(peer) + format!(" is connected, but is not responding, and a new connection failed: {failure}")
     } else {
-        let destination = peer.map(|peer| Message::from(" to ") + peer).unwrap_or_default();
+        let destination = peer.map_or_default(|peer| Message::from(" to ") + peer);
         let hint = match status {
             Some(ConnectionStatus::Incoming) => {
                 ". The peer's inbound connection is still open, but this node cannot dial it back"

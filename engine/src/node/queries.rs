@@ -417,7 +417,7 @@ impl Queries {
         self.peer_lookups.on_query_finished(ctx, peers, id);
         self.on_initial_query_finished(ctx, id, observed_query);
 
-        let found = result.as_ref().map(closest_peers).unwrap_or_default();
+        let found = result.as_ref().map_or_default(closest_peers);
         let closest = found.iter().map(|info| info.peer_id).collect();
         let mut outcome = Outcome { timed_out, closest, ..Outcome::default() };
         let mut follow_up_result = None;

@@ -39,11 +39,11 @@ const DIAL_BACK_TIMEOUT: Duration = Duration::from_secs(5);
 const MAX_STREAMS: usize = 64;
 /// The delay before an automatic check, during which more servers and listen addresses can appear.
 const START_DELAY: Duration = Duration::from_secs(2);
-const CHECK_INTERVAL: Duration = Duration::from_secs(30 * 60);
+const CHECK_INTERVAL: Duration = Duration::from_mins(30);
 /// The interval after a check that has found no reachable address.
-const RETRY_INTERVAL: Duration = Duration::from_secs(10 * 60);
+const RETRY_INTERVAL: Duration = Duration::from_mins(10);
 /// How long a verdict stays in place of later checks that give none.
-const VERDICT_TTL: Duration = Duration::from_secs(60 * 60);
+const VERDICT_TTL: Duration = Duration::from_hours(1);
 
 type ResolvedNames = HashMap<Multiaddr, Vec<Multiaddr>>;
 
@@ -369,7 +369,7 @@ fn describe_results(results: &[AddressCheck], should_be_client: bool) -> String 
 
     let describe_group = |group: &[&AddressCheck]| {
         let addresses: Vec<String> = group.iter().map(|check| check.address.to_string()).collect();
-        let reason = group[0].why.map(|why| format!(": {}", why.text())).unwrap_or_default();
+        let reason = group[0].why.map_or_default(|why| format!(": {}", why.text()));
         format!("{} at {}{reason}", group[0].result.label(), addresses.join(", "))
     };
     let groups: Vec<String> =

@@ -51,7 +51,7 @@ impl RoundTrips {
             self.by_peer.retain(|_, path| self.sample_count - path.updated_at <= MAX_PEERS / 2);
         }
         let earlier = self.by_peer.remove(&peer).filter(|path| path.connection == connection);
-        let mut samples = earlier.map(|path| path.samples).unwrap_or_default();
+        let mut samples = earlier.map_or_default(|path| path.samples);
         push_bounded(&mut samples, round_trip, MAX_SAMPLES);
         self.by_peer.insert(peer, Path { connection, samples, updated_at: self.sample_count });
     }

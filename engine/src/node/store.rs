@@ -234,7 +234,7 @@ impl Store {
 
     /// Returns the changes since the last call.
     pub(super) fn take_changes(&mut self) -> Vec<StoreChange> {
-        self.upkeep.as_mut().map(|upkeep| std::mem::take(&mut upkeep.changes)).unwrap_or_default()
+        self.upkeep.as_mut().map_or_default(|upkeep| std::mem::take(&mut upkeep.changes))
     }
 
     fn queue_for_upkeep(&mut self, change: StoreChange) {

@@ -155,7 +155,7 @@ impl Upkeep {
     /// Adds one of this node's records from the data directory. `publication` is `None` if it has never been sent.
     pub(super) fn restore_own(&mut self, record: RecordName, publication: Option<EarlierPublication>, now: Instant) {
         let entry = if let Some(EarlierPublication { age, replaced }) = publication {
-            let remaining = age.map(|age| self.settings.republish_interval.saturating_sub(age)).unwrap_or_default();
+            let remaining = age.map_or_default(|age| self.settings.republish_interval.saturating_sub(age));
             Entry { restored: Some(replaced), was_away: true, ..Entry::new(&record.key, Some(now + remaining)) }
         } else {
             self.report(Report::Unsent(record.clone()));

@@ -162,7 +162,7 @@ impl From<Item> for WireItem {
         };
         Self {
             key,
-            publisher: publisher.map(PeerId::to_bytes).unwrap_or_default(),
+            publisher: publisher.map_or_default(PeerId::to_bytes),
             ttl_millis: u64::try_from(ttl.as_millis()).unwrap_or(u64::MAX),
             value,
             ..Self::with_stamp(if is_publication { WireKind::Publication } else { WireKind::Offer }, stamp)

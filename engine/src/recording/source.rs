@@ -95,7 +95,7 @@ pub enum OpenError {
     #[error(
         "no response within {}; the program may be suspended or overloaded{}",
         crate::format::format_exact_duration(*.limit),
-        .last_error.as_ref().map(|error| format!(". The command printed: {error}")).unwrap_or_default()
+        .last_error.as_ref().map_or_default(|error| format!(". The command printed: {error}"))
     )]
     TimedOut { limit: std::time::Duration, last_error: Option<String> },
     #[error("the node exited or closed the connection, as it does if a reader falls far behind")]

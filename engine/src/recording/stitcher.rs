@@ -69,7 +69,7 @@ impl LineStitcher {
     /// Starts a new connection, given its first line, which identifies the node.
     pub fn on_connect(&mut self, first_line: &[u8]) -> Continuation {
         let header: Option<LineHeader> = serde_json::from_slice(first_line).ok();
-        let start = header.as_ref().map(|header| timestamp_from_secs(header.seconds)).unwrap_or_default();
+        let start = header.as_ref().map_or_default(|header| timestamp_from_secs(header.seconds));
         let session = header.map(|header| SessionIdentity { peer: header.peer, started: header.started });
         let previous_session = mem::replace(&mut self.session, session);
 

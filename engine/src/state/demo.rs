@@ -576,7 +576,7 @@ impl DemoNetwork {
         }
 
         let record = (kind, key.clone());
-        let previous_holders = self.holders.get(&record).map(|holders| holders.nodes.clone()).unwrap_or_default();
+        let previous_holders = self.holders.get(&record).map_or_default(|holders| holders.nodes.clone());
         for index in previous_holders.into_keys() {
             self.set_holder(index, kind, key, false);
         }

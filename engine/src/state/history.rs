@@ -13,7 +13,7 @@ use crate::{
 };
 
 /// How far back a [`History`] reaches.
-const HISTORY_PERIOD: Duration = Duration::from_secs(60 * 60);
+const HISTORY_PERIOD: Duration = Duration::from_hours(1);
 /// Older notices are left out once their text takes this many bytes in JSON, so that the whole event stays below the
 /// limit on a line of a recording.
 const MAX_TEXT_BYTES: usize = 200_000;

@@ -153,7 +153,7 @@ impl Peers {
 
     /// Returns the known behavior of a peer's implementation, or the default if the peer has not been identified.
     pub fn quirks(&self, id: &PeerId) -> AgentQuirks {
-        self.get(id).and_then(|peer| peer.agent.as_deref()).map(AgentQuirks::from_agent).unwrap_or_default()
+        self.get(id).and_then(|peer| peer.agent.as_deref()).map_or_default(AgentQuirks::from_agent)
     }
 
     pub fn len(&self) -> usize {

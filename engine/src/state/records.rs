@@ -557,7 +557,7 @@ pub fn format_record_counts(value_count: usize, provider_count: usize) -> String
 impl State {
     /// Describes how a record reached the store, as in `replicated by n3`.
     pub fn format_origin(&self, origin: RecordOrigin, sender: Option<&str>) -> String {
-        let by_sender = sender.map(|sender| format!(" by {sender}")).unwrap_or_default();
+        let by_sender = sender.map_or_default(|sender| format!(" by {sender}"));
         match origin {
             RecordOrigin::Typed if self.session.program.is_some() => "from the program".to_owned(),
             RecordOrigin::Typed => "typed here".to_owned(),

@@ -792,7 +792,7 @@ impl Script {
         let Some(variable) = self.quiz() else { return };
         let feedback = if variable.is_prediction() {
             self.prediction = Some(Prediction { given });
-            given.map(|given| format!("You predict {given}.")).unwrap_or_default()
+            given.map_or_default(|given| format!("You predict {given}."))
         } else {
             variables::quiz_feedback(given, variable, state, demo, self.last_record_target().as_ref())
         };
@@ -916,8 +916,7 @@ impl Script {
         // Omit the result of a complete guess if another guess opens right away. The user has already seen the score,
         // and it would seem to refer to the new guess.
         let unseen = guess.filter(|guess| guess.is_incomplete() || !(opens_next && self.wants_guess()));
-        self.feedback =
-            unseen.map(|guess| format!("{}.", guess.summary(|peer| demo.shown_name(peer)))).unwrap_or_default();
+        self.feedback = unseen.map_or_default(|guess| format!("{}.", guess.summary(|peer| demo.shown_name(peer))));
     }
 
     /// Moves past the query if it has ended, and returns whether it has.

@@ -315,7 +315,7 @@ impl Ui {
             JumpTarget::Percent(100) | JumpTarget::Now => PlayerCommand::End,
             JumpTarget::Percent(percent) => PlayerCommand::SeekPercent(percent),
             JumpTarget::Back(duration) => {
-                let now = self.playback().map(|playback| playback.now).unwrap_or_default();
+                let now = self.playback().map_or_default(|playback| playback.now);
                 PlayerCommand::SeekTime(now.before(duration).since(Timestamp::default()))
             }
             JumpTarget::TimeOfDay(time) => {

@@ -74,7 +74,7 @@ pub(crate) fn screen_column(scene: &Scene, area: Rect, byte_offset: usize) -> u1
 /// Returns the prompt in front of the typed text: `> `, or the node's name as in `n0> ` in a demo network.
 fn prompt_text(scene: &Scene) -> String {
     let node = scene.demo.index_of(&scene.state.session.peer);
-    format!("{}> ", node.map(|index| scene.demo.shown_node_name(index)).unwrap_or_default())
+    format!("{}> ", node.map_or_default(|index| scene.demo.shown_node_name(index)))
 }
 
 /// Returns whether the input line holds a command, rather than a filter or a history search.

@@ -64,7 +64,7 @@ impl TurnoverLine {
         match (self.kind, self.peers.as_slice()) {
             (TurnoverKind::Lost, [peer]) => {
                 let failure = scene.state.peers.get(peer).and_then(|peer| peer.last_failure.as_ref());
-                names + " is unreachable" + failure.map(|failure| format!(": {failure}")).unwrap_or_default()
+                names + " is unreachable" + failure.map_or_default(|failure| format!(": {failure}"))
             }
             (TurnoverKind::Lost, _) => names + " are unreachable",
             (TurnoverKind::Left, _) => names + " left",

@@ -41,7 +41,7 @@ pub(crate) fn write(page: &mut PageWriter, scene: &Scene) {
     let time_width = session_time_width + if has_wall_clock { "00:00:00  ".len() } else { 0 };
     let text_width = page.width.saturating_sub(time_width + 2);
     for notice in &notices {
-        let wall_clock = state.wall_clock_at(notice.at).map(time_of_day::format_time).unwrap_or_default();
+        let wall_clock = state.wall_clock_at(notice.at).map_or_default(time_of_day::format_time);
         let time = format!("{wall_clock}{:>1$}  ", text::format_session_time(notice.at), time_width - wall_clock.len());
         let lines = notice::notice_lines(
             scene.theme,

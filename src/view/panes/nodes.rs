@@ -265,10 +265,9 @@ fn draw_table(canvas: &mut Canvas, area: Rect, scene: &Scene, node_list: &NodeLi
         if node(index).state == LifecycleState::Running { count.to_string() } else { "–".to_owned() }
     };
 
-    let outdated =
-        target.as_ref().map(|target| demo.dissenting_holders(target.kind, &target.key, None)).unwrap_or_default();
+    let outdated = target.as_ref().map_or_default(|target| demo.dissenting_holders(target.kind, &target.key, None));
     let provided = target.as_ref().filter(|target| target.kind == RecordKind::Provider);
-    let providers = provided.map(|target| scene.providers(target.kind, &target.key)).unwrap_or_default();
+    let providers = provided.map_or_default(|target| scene.providers(target.kind, &target.key));
     let pointer = format!("■ points to {}", names::pointee(scene, providers.only()));
     let (holding_width, max_holding_width) = holding_widths(scene).into_inner();
     let holding = |index: &NodeIndex, width: usize| {

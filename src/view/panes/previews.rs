@@ -89,7 +89,7 @@ fn draw_records(canvas: &mut Canvas, area: Rect, scene: &Scene) {
     let key = |record: &RecordEntry| state.key_label(&record.identity.key);
     let origin = |record: &RecordEntry, width: usize| {
         let peer = record.identity.provider().or(record.publisher).or(record.sender());
-        peer.map(|peer| Label::short_or_you(scene, &peer).fit(width)).unwrap_or_default()
+        peer.map_or_default(|peer| Label::short_or_you(scene, &peer).fit(width))
     };
     let widest = |format: &dyn Fn(&RecordEntry) -> String| {
         let widths = rows.iter().map(|record| text::width(&format(record)));

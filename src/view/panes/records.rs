@@ -397,7 +397,7 @@ pub(crate) fn format_removal(
         Some(RemovalReason::Replaced) => "was replaced",
         None => "disappeared",
     };
-    let replaced_by = replaced_by.map(|replaced_by| format!(" by {replaced_by}")).unwrap_or_default();
+    let replaced_by = replaced_by.map_or_default(|replaced_by| format!(" by {replaced_by}"));
     let suffix = if reason == Some(RemovalReason::Expired) { " (expired)" } else { "" };
     format!("{subject} {verb}{replaced_by} {ago}{suffix}")
 }

@@ -278,7 +278,7 @@ pub(crate) fn draw_statistics(canvas: &mut Canvas, area: Rect, scene: &Scene, le
     let border = padded(area);
     let y = area.bottom() - 1;
     let hint = if scene.hides.controls { overflow.omission_note() } else { overflow.hint() };
-    let hint = hint.map(|hint| format!(" {hint} ")).unwrap_or_default();
+    let hint = hint.map_or_default(|hint| format!(" {hint} "));
     let hint_x = border.right().saturating_sub(to_u16(text::width(&hint)));
 
     let legend = legend.to_line(scene, hint_x.saturating_sub(border.x).into());

@@ -17,9 +17,9 @@ pub const PROTOCOL: &str = "/ipfs/kad/1.0.0";
 pub const ALPHA: usize = 3;
 
 /// kad's default time to live for records.
-pub const RECORD_TTL: Duration = Duration::from_secs(48 * 60 * 60);
+pub const RECORD_TTL: Duration = Duration::from_hours(48);
 /// kad's default interval for republishing this node's records.
-pub const REPUBLISH: Duration = Duration::from_secs(22 * 60 * 60);
+pub const REPUBLISH: Duration = Duration::from_hours(22);
 
 /// A node's identity and settings, which it reports at the start of a session.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]

@@ -130,7 +130,7 @@ impl Reporter {
         local_peer: PeerId,
     ) -> SessionInfo {
         SessionInfo {
-            protocol: kad.protocol_names().first().map(ToString::to_string).unwrap_or_default(),
+            protocol: kad.protocol_names().first().map_or_default(ToString::to_string),
             mode: convert_mode(kad.mode()),
             disjoint_paths: self.uses_disjoint_paths,
             program: executable_name(),

@@ -48,7 +48,7 @@ fn tcp_demo_config(node_count: usize) -> demo::Config {
 /// Returns the configuration of a network whose connections stay open, so that results do not depend on timing.
 fn demo_config_without_idle_timeout(node_count: usize) -> demo::Config {
     let mut config = demo_config(node_count);
-    config.node.policy.idle_timeout = Duration::from_secs(60 * 60);
+    config.node.policy.idle_timeout = Duration::from_hours(1);
     config
 }
 

@@ -292,7 +292,7 @@ async fn idle_screen_changes_once_per_minute() {
         assert_eq!(controls.changed_frames(), before + 6, "the screen should change once per minute");
 
         // Unlike sleeping, advancing the clock does not draw a frame for every second.
-        advance(Duration::from_secs(54 * 60)).await;
+        advance(Duration::from_mins(54)).await;
         sleep(Duration::from_secs(2)).await;
         controls.assert_screen_contains("up 1 h");
         assert_eq!(count_changes(&controls, 50).await, 0, "minutes should not be shown after an hour");

@@ -34,7 +34,7 @@ pub const SPEED_EXPONENTS: RangeInclusive<i32> = -3..=6;
 /// Maximum churn rate in nodes per minute, which is a hundred nodes per second.
 pub const MAX_CHURN_RATE: u32 = 6_000;
 /// The longest duration that a command accepts. Anything longer is assumed to be a typo.
-const MAX_DURATION: Duration = Duration::from_secs(60 * 60);
+const MAX_DURATION: Duration = Duration::from_hours(1);
 /// The separators accepted in a node range: a hyphen, and the dashes that slides and editors replace it with.
 const RANGE_SEPARATORS: [char; 6] = ['-', '–', '—', '−', '‐', '\u{2011}'];
 

@@ -12,7 +12,7 @@ use crate::{dht::RECORD_TTL, time_of_day};
 /// Smaller differences between the two clocks are drift.
 const MIN_STEP: Duration = Duration::from_secs(2);
 /// The time in a damaged file must not take the clock beyond what can be saved.
-const MAX_SETBACK: Duration = Duration::from_secs(100 * 365 * 24 * 60 * 60);
+const MAX_SETBACK: Duration = Duration::from_hours(100 * 365 * 24);
 
 /// A suspend, or a step forward of the wall clock, which looks the same.
 pub(in crate::node) struct Suspend {

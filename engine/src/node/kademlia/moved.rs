@@ -58,7 +58,7 @@ impl MovedPeers {
 
     /// Returns the addresses that other peers have returned for a lost peer.
     pub(super) fn candidates(&self, peer: &PeerId) -> Vec<Multiaddr> {
-        self.lost.get(peer).map(|lost| lost.candidates.clone()).unwrap_or_default()
+        self.lost.get(peer).map_or_default(|lost| lost.candidates.clone())
     }
 
     /// Records the addresses of a peer from a response, if that peer is lost. Returns the ones that are new.

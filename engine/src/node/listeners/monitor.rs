@@ -12,7 +12,7 @@ use crate::node::timing::delaying_interval;
 const CHECK_INTERVAL: Duration = Duration::from_secs(1);
 /// How long a removed address is remembered. litep2p keeps reporting the first address that it observed, even after
 /// that address has changed.
-const FORMER_ADDRESS_TTL: Duration = Duration::from_secs(10 * 60);
+const FORMER_ADDRESS_TTL: Duration = Duration::from_mins(10);
 
 /// The addresses of all interfaces that are up, except loopback addresses and IPv6 link-local addresses (which libp2p
 /// cannot dial).

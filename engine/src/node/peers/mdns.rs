@@ -49,7 +49,7 @@ const MAX_PEERS: usize = 1_000;
 /// The maximum number of ignored messages listed in one report.
 const MAX_IGNORED: usize = 20;
 /// Longer TTLs are capped to this. The longest one seen in practice is py-libp2p's, at 75 minutes.
-const MAX_TTL: Duration = Duration::from_secs(2 * 60 * 60);
+const MAX_TTL: Duration = Duration::from_hours(2);
 /// How long a report is delayed, so that it can include other messages that arrive in the meantime.
 const REPORT_DELAY: Duration = Duration::from_secs(1);
 /// The minimum time between two responses on one interface (RFC 6762, section 6).
@@ -353,7 +353,7 @@ impl Mdns {
 
         let previous = self.peers.remove(&peer);
         let was_absent = previous.as_ref().is_none_or(|previous| previous.is_expired);
-        let mut old_addresses = previous.map(|previous| previous.addresses).unwrap_or_default();
+        let mut old_addresses = previous.map_or_default(|previous| previous.addresses);
         old_addresses.retain(|old| old.expires_at > now);
 
         // An unusable announcement only matters if no earlier address is still valid.

@@ -28,7 +28,7 @@ use crate::{
 };
 
 const MIN_LOOKUP_DELAY: Duration = Duration::from_secs(1);
-const MAX_LOOKUP_DELAY: Duration = Duration::from_secs(5 * 60);
+const MAX_LOOKUP_DELAY: Duration = Duration::from_mins(5);
 /// The limit on a name's addresses that are dialed at a time. They are picked at random, so that repeated lookups cover
 /// a larger cluster.
 const MAX_DIALS_PER_NAME: usize = 8;

@@ -44,11 +44,11 @@ use crate::{
 };
 
 const MIN_REDIAL_DELAY: Duration = Duration::from_secs(1);
-const MAX_REDIAL_DELAY: Duration = Duration::from_secs(5 * 60);
+const MAX_REDIAL_DELAY: Duration = Duration::from_mins(5);
 /// The longest time from the start of one dial to the next, for a node that waits for its only peer.
 const MAX_LONE_INTERVAL: Duration = Duration::from_secs(9);
 /// A connection that lasted this long was not closed for being idle.
-const STABLE_CONNECTION_AGE: Duration = Duration::from_secs(5 * 60);
+const STABLE_CONNECTION_AGE: Duration = Duration::from_mins(5);
 /// A peer that closes a connection sooner than this is rejecting it. rust-libp2p closes idle ones after 10 seconds.
 const MIN_IDLE_TIMEOUT: Duration = Duration::from_secs(5);
 const MAX_CONCURRENT_DIALS: usize = 64;
@@ -57,7 +57,7 @@ const MAX_SMALL_TABLE: usize = 64;
 /// The limit on routing table peers that are redialed although they are down.
 const MAX_LOST_PEERS: usize = MAX_SMALL_TABLE;
 /// How long a routing table peer is redialed without success. Bootstrap peers are never given up.
-const GIVE_UP_AFTER: Duration = Duration::from_secs(60 * 60);
+const GIVE_UP_AFTER: Duration = Duration::from_hours(1);
 
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
 enum Target {
@@ -481,7 +481,7 @@ impl Peers {
 
     /// Dials a routing table peer whose connection broke, or a peer announced by mDNS.
     fn dial_lost_peer(&mut self, ctx: &mut Context, listeners: &Listeners, target: &Target, peer: PeerId) {
-        let addresses = self.redials.entries.get(target).map(|redial| redial.addresses.clone()).unwrap_or_default();
+        let addresses = self.redials.entries.get(target).map_or_default(|redial| redial.addresses.clone());
         // A test network on 127.0.0.1 must not join the nodes that it hears on an idle bridge.
         let stays_apart = matches!(target, Target::Announced(_))
             && listeners.lacks_ipv4_network()

@@ -18,7 +18,7 @@ use crate::{
     },
 };
 
-const WATCH_DURATION: Duration = Duration::from_secs(10 * 60);
+const WATCH_DURATION: Duration = Duration::from_mins(10);
 const ROUND_INTERVAL: Duration = Duration::from_secs(2);
 /// Every request repeats the key.
 const MAX_KEY_SIZE: usize = MAX_SHOWN;

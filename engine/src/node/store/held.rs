@@ -183,7 +183,7 @@ impl Store {
 }
 
 /// A damaged file must not overflow the clock.
-const MAX_SAVED_TTL: Duration = Duration::from_secs(100 * 365 * 24 * 60 * 60);
+const MAX_SAVED_TTL: Duration = Duration::from_hours(100 * 365 * 24);
 
 /// Returns `None` if the value has expired, or is this node's own and therefore never does.
 fn to_held_value(record: &Record, info: &ValueInfo, now: Instant) -> Option<HeldRecord> {

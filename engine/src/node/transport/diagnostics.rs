@@ -14,7 +14,7 @@ use crate::{
 
 /// The minimum time between two warnings with the same cause. A misconfigured peer retries every few seconds, and a
 /// public server is visited by port scanners all day.
-const WARNING_INTERVAL: Duration = Duration::from_secs(10 * 60);
+const WARNING_INTERVAL: Duration = Duration::from_mins(10);
 
 #[derive(Clone, Copy, PartialEq, Eq, Hash)]
 enum Cause {

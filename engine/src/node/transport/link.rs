@@ -139,7 +139,7 @@ impl Paths {
 
         let mut topology = self.shared.topology.lock();
         let previous = topology.instances.remove(&address);
-        let side = previous.as_ref().map(|previous| Arc::clone(&previous.side)).unwrap_or_default();
+        let side = previous.as_ref().map_or_default(|previous| Arc::clone(&previous.side));
         let instance = Arc::new(NodeInstance { side, ..NodeInstance::default() });
         topology.instances.insert(address, Arc::clone(&instance));
         drop(topology);

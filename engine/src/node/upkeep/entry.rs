@@ -13,7 +13,7 @@ use crate::{
 
 /// The delay after the first failure. It doubles with each further one.
 const MIN_BACKOFF: Duration = Duration::from_secs(2);
-const MAX_BACKOFF: Duration = Duration::from_secs(5 * 60);
+const MAX_BACKOFF: Duration = Duration::from_mins(5);
 /// This is enough for the k closest peers. Any peer can send a value again, so the number needs a limit.
 const MAX_WITNESSES: usize = 24;
 

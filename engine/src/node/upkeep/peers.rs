@@ -90,7 +90,7 @@ pub(super) struct Peers {
 
 impl Peers {
     pub(super) fn kind(&self, peer: &PeerId) -> PeerKind {
-        self.by_peer.get(peer).map(|peer| peer.kind).unwrap_or_default()
+        self.by_peer.get(peer).map_or_default(|peer| peer.kind)
     }
 
     pub(super) fn set_kind(&mut self, peer: PeerId, kind: PeerKind) {
@@ -233,7 +233,7 @@ impl Peers {
     }
 
     pub(super) fn take_missed(&mut self, peer: &PeerId) -> BTreeSet<RecordName> {
-        self.by_peer.get_mut(peer).map(|server| mem::take(&mut server.missed)).unwrap_or_default()
+        self.by_peer.get_mut(peer).map_or_default(|server| mem::take(&mut server.missed))
     }
 
     fn get_or_insert(&mut self, peer: PeerId) -> &mut Peer {

@@ -25,7 +25,7 @@ const MAX_REFUSALS: usize = 5;
 /// The number of failed renewals in a row after which the user is warned.
 const FAILURES_UNTIL_WARNING: u32 = 3;
 /// Records tend to fail together, so one warning in this time stands for all of them.
-const WARNING_INTERVAL: Duration = Duration::from_secs(10 * 60);
+const WARNING_INTERVAL: Duration = Duration::from_mins(10);
 
 /// How a job has ended.
 #[derive(Clone, Copy)]

@@ -15,7 +15,7 @@ use crate::{
 use network::Network;
 
 const MINUTE: Duration = Duration::from_secs(60);
-const HOUR: Duration = Duration::from_secs(60 * 60);
+const HOUR: Duration = Duration::from_hours(1);
 /// The time between two changes to the network.
 const PAUSE: Duration = Duration::from_secs(8);
 

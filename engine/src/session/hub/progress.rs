@@ -244,7 +244,7 @@ fn summarize(query: &Query) -> FinishedQuery {
         kind: query.kind,
         key: query.key.clone(),
         outcome: query.verdict.as_ref().map_or(OutcomeCode::Failed, |verdict| verdict.code),
-        verdict: query.result_notice().map(|notice| notice.text()).unwrap_or_default(),
+        verdict: query.result_notice().map_or_default(|notice| notice.text()),
         rounds: query.lookups.iter().map(Lookup::hop_count).max().unwrap_or(0),
         duration: query.finished.unwrap_or(query.started).since(query.started),
         stored: query.stored_at.iter().copied().collect(),

@@ -12,7 +12,7 @@ use crate::{
 };
 
 /// How long events are retained.
-const RETENTION_PERIOD: Duration = Duration::from_secs(5 * 60);
+const RETENTION_PERIOD: Duration = Duration::from_mins(5);
 /// Approximate limit on the memory that all segments use.
 const MAX_BYTES: usize = 8 * 1024 * 1024;
 /// The time after which a new segment starts. Shorter segments would need more snapshots.

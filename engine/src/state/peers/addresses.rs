@@ -113,7 +113,7 @@ impl State {
 
     /// Returns every known address of a peer: those from its connections and its own reports, then those from responses.
     pub fn all_addresses(&self, peer: &PeerId) -> Vec<Multiaddr> {
-        let mut addresses = self.peers.get(peer).map(|peer| peer.addresses.clone()).unwrap_or_default();
+        let mut addresses = self.peers.get(peer).map_or_default(|peer| peer.addresses.clone());
         for report in self.address_log.get(peer) {
             if !addresses.contains(&report.address) {
                 addresses.push(report.address.clone());

@@ -116,7 +116,7 @@ impl CopyHistory {
         // An existing entry is removed and appended again, which makes it the most recent one.
         let index = self.entries.iter().position(|rounds| rounds.key == *key && rounds.kind == copies.kind);
         let existing = index.and_then(|index| self.entries.remove(index));
-        let mut summaries = existing.map(|rounds| rounds.summaries).unwrap_or_default();
+        let mut summaries = existing.map_or_default(|rounds| rounds.summaries);
 
         let summary = RoundSummary::new(key, copies, at, wall_clock);
         let previous = summaries.iter().rfind(|previous| !previous.is_canceled());

@@ -163,7 +163,7 @@ fn next_resend_is_predicted() {
     assert_eq!(schedule.next_resend(&own, &session, at_secs(110)), NextResend::At(at_secs(117)));
     assert_eq!(schedule.next_resend(&replica, &session, at_secs(110)), NextResend::At(at_secs(117)));
 
-    let session = SessionInfo { republish: Duration::from_secs(22 * 3_600), ..session };
+    let session = SessionInfo { republish: Duration::from_hours(22), ..session };
     let schedule = ResendSchedule::new(at_secs(100));
     assert_eq!(schedule.next_resend(&own, &session, at_secs(105)), NextResend::At(at_secs(100 + 22 * 3_600)));
 

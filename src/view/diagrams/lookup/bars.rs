@@ -50,7 +50,7 @@ impl<'a> Bars<'a> {
         let suffix = if !is_whole && self.lookup.steps.was_paused() { " active" } else { "" };
         // Require two blanks between the labels. With only one, they would read as a single number.
         let fitting = [format!("{end}{suffix}"), end].into_iter().find(|end| "0  ".len() + end.len() <= width);
-        fitting.map(|end| format!("0{end:>0$}", width - 1)).unwrap_or_default()
+        fitting.map_or_default(|end| format!("0{end:>0$}", width - 1))
     }
 
     pub(super) fn spans(&self, peer: &LookupPeer, status: &Status, width: usize) -> Vec<Span<'static>> {

@@ -607,7 +607,7 @@ fn explain_referral(scene: &Scene, lookup: &Lookup, next: &[PeerId]) -> Option<S
 
 /// Explains why the lookup continues although it is not getting closer to the key.
 fn explain_final_checks(scene: &Scene, lookup: &Lookup, next: &[PeerId]) -> String {
-    let best = closest_responder(lookup).map(|peer| names::short(scene, &peer.id)).unwrap_or_default();
+    let best = closest_responder(lookup).map_or_default(|peer| names::short(scene, &peer.id));
     let wanted = lookup.num_results;
     let width = format_result_count(scene, lookup);
     let queried = names::in_sentence(scene, next);

@@ -24,7 +24,7 @@ const NEW_COPY: &str = "has it now";
 
 /// Returns the status of each node that has the record or was sent it, including this node.
 pub(crate) fn record_statuses(scene: &Scene, query: &Query, lookup: &Lookup) -> HashMap<PeerId, Status> {
-    Findings::new(scene, query).map(|findings| findings.statuses(lookup)).unwrap_or_default()
+    Findings::new(scene, query).map_or_default(|findings| findings.statuses(lookup))
 }
 
 /// Returns whether a finished query's headline no longer holds: a copy or provider was lost, the value has changed or

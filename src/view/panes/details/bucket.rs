@@ -136,7 +136,7 @@ fn explain_failed_peers(scene: &Scene, bucket: &Bucket) -> Option<String> {
         .map(|entry| entry.peer)
         .collect();
     let cause = state.peers.get(failed.first()?).and_then(|peer| peer.last_failure.as_ref());
-    let cause = cause.filter(|_| failed.len() == 1).map(|failure| format!(" ({failure})")).unwrap_or_default();
+    let cause = cause.filter(|_| failed.len() == 1).map_or_default(|failure| format!(" ({failure})"));
 
     let rule = if state.session.is_demo() {
         "A demo node keeps a dead peer until a newcomer needs its slot; a regular node does not."
@@ -203,7 +203,7 @@ fn write_history(page: &mut PageWriter, scene: &Scene, cpl: u16) {
 fn describe_group(scene: &Scene, group: &ChangeGroup) -> (Span<'static>, String) {
     let theme = scene.theme;
     let peers = format_peers(scene, &group.peers);
-    let other = group.change.other().map(|peer| names::short(scene, &peer)).unwrap_or_default();
+    let other = group.change.other().map_or_default(|peer| names::short(scene, &peer));
     let (verb, style) = match group.change.change {
         Change::Evicted(_) => {
             return (Span::styled("evicted", theme.bad), format!("{other} did not respond; {peers} took its slot"));

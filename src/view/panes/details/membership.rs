@@ -28,7 +28,7 @@ pub(crate) fn answer(scene: &Scene, id: &PeerId) -> Answer {
     }
     if let Some(pending) = state.buckets.pending(cpl).filter(|pending| pending.peer == *id) {
         let oldest = state.buckets.get(cpl).and_then(|bucket| bucket.entries.first());
-        let oldest = oldest.map(|entry| names::short(scene, &entry.peer)).unwrap_or_default();
+        let oldest = oldest.map_or_default(|entry| names::short(scene, &entry.peer));
         let when = format_time_left(scene, pending);
         return Answer::new(
             "Not in your routing table yet.",
@@ -52,7 +52,7 @@ fn why_added(scene: &Scene, id: &PeerId, latest: Option<&(Timestamp, RoutingChan
         |change: &RoutingChange| change.peer == *id && matches!(change.change, Change::Inserted | Change::Evicted(_));
     let Some((at, change)) = latest.filter(|(_, change)| is_addition(change)) else {
         let peer = state.peers.get(id);
-        let reason = if state.routing_changes.has_gap_after(peer.map(|peer| peer.discovered_at).unwrap_or_default()) {
+        let reason = if state.routing_changes.has_gap_after(peer.map_or_default(|peer| peer.discovered_at)) {
             NOT_RETAINED
         } else if peer.is_some_and(|peer| peer.sources.contains(&Via::SameProcess)) {
             "It was already there when kadscope began to watch this demo node."

@@ -140,7 +140,7 @@ impl<'a> Queue<'a> {
         // The second line shows the ping of a connected peer, or else the status as a word. If that word does not fit,
         // the legend still explains the status glyph.
         let note = if label.is_connected() {
-            rtt.map(text::format_short_duration).unwrap_or_default()
+            rtt.map_or_default(text::format_short_duration)
         } else if label.word.len() < width {
             label.word.to_owned()
         } else {
@@ -231,7 +231,7 @@ impl<'a> Queue<'a> {
             return Vec::new();
         }
         let Some(oldest) = self.entries.first() else { return Vec::new() };
-        let when = self.pending.map(|pending| format_time_left(self.scene, pending)).unwrap_or_default();
+        let when = self.pending.map_or_default(|pending| format_time_left(self.scene, pending));
         let sentence = format!("{} is evicted{when} unless it reconnects", names::short(self.scene, &oldest.peer));
 
         let indent = stem + 2;

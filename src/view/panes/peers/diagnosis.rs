@@ -60,7 +60,7 @@ pub(super) fn why_empty(scene: &Scene) -> Prose {
     } else if state.notices.has_warning(&Warning::MaybeIsolated) {
         Prose::trusted(&format!("No peers found: {}.", Warning::MaybeIsolated))
     } else if let Some(warning) = state.only_bootstrap_failure() {
-        let mdns = state.mdns_off_reason.map(|reason| format!(" {reason}.")).unwrap_or_default();
+        let mdns = state.mdns_off_reason.map_or_default(|reason| format!(" {reason}."));
         let is_retried = matches!(warning, Warning::PeerNotReached { failure, .. } if failure.was_tried());
         let retry = if is_retried { " kadscope keeps trying." } else { "" };
         Prose::plain(&format!("{}.{retry}{mdns}", uppercase_first(&warning.to_string())))

@@ -81,7 +81,7 @@ pub(super) fn detail(scene: &Scene, record: &RecordEntry, width: u16) -> Detail 
 pub(crate) fn answer(scene: &Scene, record: &RecordEntry) -> Answer {
     let Scene { state, now, .. } = *scene;
     if let Some(Replacement { publisher, at, .. }) = record.replacement.as_deref() {
-        let when = at.map(|at| format!(" {}", text::format_ago(at, now))).unwrap_or_default();
+        let when = at.map_or_default(|at| format!(" {}", text::format_ago(at, now)));
         let rule = if runs_upkeep(&state.session) {
             "The value that was put last wins."
         } else {

@@ -1,5 +1,7 @@
 //! A helper program that serves both DHTs of IPFS and uses mDNS, as a Kubo server does.
 
+#![expect(unreachable_code, reason = "`derive(NetworkBehaviour)` wraps events that cannot occur")]
+
 use futures::StreamExt as _;
 use kadscope_engine::dht::LAN_PROTOCOL;
 use libp2p::{

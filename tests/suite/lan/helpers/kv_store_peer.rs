@@ -1,6 +1,8 @@
 //! A helper program modeled on rust-libp2p's key-value store example. It runs only Kademlia and mDNS, without identify
 //! or ping.
 
+#![expect(unreachable_code, reason = "`derive(NetworkBehaviour)` wraps events that cannot occur")]
+
 use std::{
     collections::HashSet,
     io::{self, Write as _},

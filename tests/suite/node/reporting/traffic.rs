@@ -8,7 +8,7 @@ use kadscope_engine::{
 use crate::common::{NodeHarness, wait::Deadline};
 
 fn totals(state: &State) -> Traffic {
-    state.traffic.map(|report| report.totals).unwrap_or_default()
+    state.traffic.map_or_default(|report| report.totals)
 }
 
 /// Waits until each node has received what the other has sent, within 1%, and `sender` has sent `min_bytes`.

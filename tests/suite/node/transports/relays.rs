@@ -1,5 +1,7 @@
 //! Tests of peers that cannot be dialed directly: their addresses, dials through libp2p's relay, and provider checks.
 
+#![expect(unreachable_code, reason = "`derive(NetworkBehaviour)` wraps events that cannot occur")]
+
 use std::sync::{
     Arc,
     atomic::{AtomicUsize, Ordering::SeqCst},

@@ -46,7 +46,7 @@ impl Peers {
     /// Returns the usable addresses that `peer` announced by mDNS.
     pub(in crate::node) fn announced_addresses(&self, peer: &PeerId) -> Vec<Multiaddr> {
         let announced = self.mdns.as_ref().and_then(|mdns| mdns.peers.get(peer));
-        announced.map(AnnouncedPeer::multiaddrs).unwrap_or_default()
+        announced.map_or_default(AnnouncedPeer::multiaddrs)
     }
 
     /// Returns whether `peer` has announced a usable address by mDNS.

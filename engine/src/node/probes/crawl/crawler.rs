@@ -115,6 +115,7 @@ impl Crawler {
     }
 
     /// Visits one peer. Returns the visit as the error if no file descriptor is available for the connection.
+    #[expect(clippy::result_large_err, reason = "the only caller takes the result apart at once")]
     async fn visit(&self, visit: PendingVisit) -> Result<VisitedPeer, PendingVisit> {
         let peer = visit.peer;
         let mut crawled = VisitedPeer {

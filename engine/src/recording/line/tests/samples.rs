@@ -32,7 +32,7 @@ const BINARY_DATA: [u8; 4] = [0xff, 0, 1, 0xab];
 const LOCAL_IP: IpAddr = IpAddr::V4(Ipv4Addr::new(10, 0, 0, 1));
 
 const SHORT_DURATION: Duration = Duration::from_nanos(1_250_001);
-const LONG_DURATION: Duration = Duration::from_secs(48 * 60 * 60);
+const LONG_DURATION: Duration = Duration::from_hours(48);
 
 pub(super) fn peer(index: u8) -> PeerId {
     PeerId::from_bytes(&[0, 1, index]).expect("an identity multihash")

@@ -40,7 +40,7 @@ pub(super) fn closest_verdict(query: &Query, state: &State) -> Verdict {
 /// Describes whether the target peer itself was found. The text is empty if the target is a key or this node.
 fn target_peer_suffix(query: &Query, state: &State, failures: &FailureSummary) -> String {
     let Some((peer_id, status)) = query.target_peer.zip(query.judge_target(&state.peers)) else { return String::new() };
-    let location = state.peers.get(&peer_id).map(address_suffix).unwrap_or_default();
+    let location = state.peers.get(&peer_id).map_or_default(address_suffix);
     match status {
         TargetStatus::Found => format!(". Target peer found{location}"),
         TargetStatus::Client => {

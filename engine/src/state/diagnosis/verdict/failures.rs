@@ -101,7 +101,7 @@ impl FailureSummary {
 
     /// Formats the summary as the continuation of a comma-separated list. The text is empty if nothing failed.
     pub(super) fn format_suffix(&self) -> String {
-        self.format().map(|summary| format!(", {summary}")).unwrap_or_default()
+        self.format().map_or_default(|summary| format!(", {summary}"))
     }
 
     /// Formats the failure in parentheses if it is the only one and is brief. See [`Self::cause_suffix`] for the rest.

@@ -19,7 +19,7 @@ use crate::{
 };
 
 /// The age of a crawl is mentioned if it exceeds this.
-const STALE_CRAWL_AGE: Duration = Duration::from_secs(5 * 60);
+const STALE_CRAWL_AGE: Duration = Duration::from_mins(5);
 
 /// Returns a sentence that compares the result with the truth, or `None` if the truth is unknown or adds nothing.
 pub(super) fn compare_with_truth(query: &Query, state: &State) -> Option<Message> {

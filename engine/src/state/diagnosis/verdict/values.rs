@@ -181,7 +181,7 @@ pub(super) fn explain_not_found(query: &Query, state: &State, finding: &str) -> 
     let failures = FailureSummary::from_query(query);
     let code = if failures.is_open_file_limit() { OutcomeCode::OpenFiles } else { OutcomeCode::NotFound };
     let responders = format_peer_count(query.responses as usize);
-    let failed = failures.format().map(|summary| format!("; {summary}")).unwrap_or_default();
+    let failed = failures.format().map_or_default(|summary| format!("; {summary}"));
     Explanation::new(code, format!("{responders} responded but {finding}{failed}"))
         .with_details(failures.cause_suffix() + &timeout_suffix(query))
 }

@@ -126,7 +126,7 @@ impl Copies<'_> {
 
     /// Returns the age of the sightings after a blank, or nothing if their ages differ.
     fn when_seen(&self) -> String {
-        self.evidence.format_ago(self.scene.now).map(|ago| format!(" {ago}")).unwrap_or_default()
+        self.evidence.format_ago(self.scene.now).map_or_default(|ago| format!(" {ago}"))
     }
 
     /// Returns the nodes that hold a provider record without being a provider.

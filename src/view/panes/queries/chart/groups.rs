@@ -100,7 +100,7 @@ impl Narrator<'_> {
     fn query(&self, query: &Query, blank: Group) -> Group {
         let scene = self.scene;
         let is_followed = self.followed.is_some_and(|followed| followed.id == query.id);
-        let value = query.sent_value.as_ref().map(|value| format!(" = {}", text::escape(value))).unwrap_or_default();
+        let value = query.sent_value.as_ref().map_or_default(|value| format!(" = {}", text::escape(value)));
         let arrows = Arrow::for_query(scene, query);
         let mut title = queries::name(scene, query) + &value;
         if arrows.is_empty() && query.finished.is_some() {

@@ -267,7 +267,7 @@ impl<'a> Rows<'a> {
 /// Returns the first wording that fits, or else the last one as far as it does.
 fn choose(wordings: &[String], width: usize) -> String {
     let fitting = wordings.iter().find(|wording| text::width(wording) <= width).or(wordings.last());
-    fitting.map(|wording| text::truncate(wording, width).into_owned()).unwrap_or_default()
+    fitting.map_or_default(|wording| text::truncate(wording, width).into_owned())
 }
 
 fn print(canvas: &mut Canvas, row: Rect, x: usize, line: &Line) {

@@ -79,7 +79,7 @@ fn running_server_warns_a_week_before_its_certificate_expires() {
 
     let expiry = humantime::parse_rfc3339(CHAIN_EXPIRY).expect("a valid time");
     let remaining = expiry.duration_since(SystemTime::now()).expect("the sample has not expired");
-    let day = Duration::from_secs(24 * 60 * 60);
+    let day = Duration::from_hours(24);
 
     write_file(&server.folder, "clock", remaining.saturating_sub(6 * day).as_secs().to_string());
     server.wait_for_notice("the certificate in fullchain.pem expires at 21");
