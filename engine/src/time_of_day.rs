@@ -9,7 +9,7 @@ use std::{
     time::{Duration, SystemTime},
 };
 
-use jiff::{Timestamp, ToSpan as _, Zoned, civil::Date, tz::TimeZone};
+use jiff::{Timestamp, ToSpan as _, ZonedDateTime, civil::Date, tz::TimeZone};
 
 /// A file that contains an offset in seconds to add to the system clock, which tests use because they cannot set it.
 static TEST_OFFSET_FILE: LazyLock<Option<PathBuf>> =
@@ -52,16 +52,16 @@ pub fn is_zone_unknown() -> bool {
     TimeZone::system().is_unknown()
 }
 
-fn to_local(time: SystemTime) -> Zoned {
-    Timestamp::try_from(time).unwrap_or_default().to_zoned(TimeZone::system())
+fn to_local(time: SystemTime) -> ZonedDateTime {
+    Timestamp::try_from(time).unwrap_or_default().to_zoned_datetime(TimeZone::system())
 }
 
 /// Returns the moment on `date` at which the local clock shows `since_midnight`.
 fn from_local(date: Date, since_midnight: Duration) -> Option<SystemTime> {
     let seconds = i64::try_from(since_midnight.as_secs()).ok()?;
     let civil_time = date.at(0, 0, 0, 0).checked_add(seconds.seconds()).ok()?;
-    let zoned = civil_time.to_zoned(TimeZone::system()).ok()?;
-    Some(zoned.timestamp().into())
+    let zoned = civil_time.to_zoned_datetime(TimeZone::system()).ok()?;
+    zoned.timestamp().try_into().ok()
 }
 
 #[cfg(test)]
