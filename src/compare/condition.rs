@@ -126,6 +126,6 @@ impl<'a> Setting<'a> {
 
     /// Returns `true` if the setting does not have the same value in all conditions.
     pub(super) fn varies(self, conditions: &[Condition]) -> bool {
-        conditions.windows(2).any(|pair| self.value(&pair[0]) != self.value(&pair[1]))
+        conditions.array_windows().any(|[a, b]| self.value(a) != self.value(b))
     }
 }

@@ -81,7 +81,7 @@ fn decode(sequence: &str) -> Option<Event> {
 
 /// Decodes a press of the left button or a turn of the wheel, as in `[<0;68;26M`.
 fn decode_mouse(sequence: &str) -> Option<MouseEvent> {
-    let mut numbers = sequence.strip_prefix("[<")?.strip_suffix('M')?.split(';').map(str::parse::<u16>);
+    let mut numbers = sequence.strip_circumfix("[<", 'M')?.split(';').map(str::parse::<u16>);
     let kind = match numbers.next()?.ok()? {
         0 => MouseEventKind::Down(MouseButton::Left),
         64 => MouseEventKind::ScrollUp,

@@ -39,15 +39,12 @@ pub enum FileLock {
 #[cfg(unix)]
 #[must_use]
 pub fn lock_file(file: &File) -> FileLock {
-    use rustix::{
-        fs::{FlockOperation, flock},
-        io::Errno,
-    };
+    use std::fs::TryLockError;
 
-    match flock(file, FlockOperation::NonBlockingLockExclusive) {
+    match file.try_lock() {
         Ok(()) => FileLock::Acquired,
-        Err(Errno::WOULDBLOCK) => FileLock::HeldElsewhere,
-        Err(_) => FileLock::Unsupported,
+        Err(TryLockError::WouldBlock) => FileLock::HeldElsewhere,
+        Err(TryLockError::Error(_)) => FileLock::Unsupported,
     }
 }
 

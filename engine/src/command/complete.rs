@@ -68,10 +68,7 @@ pub struct Completion {
 
 /// Completes the word at `cursor`, which is a byte index into `line`.
 pub fn complete(line: &str, cursor: usize, mut sources: CompletionSources<'_>) -> Completion {
-    let mut cursor = cursor.min(line.len());
-    while !line.is_char_boundary(cursor) {
-        cursor -= 1;
-    }
+    let cursor = line.floor_char_boundary(cursor);
     if is_in_decoration(line, cursor) {
         return Completion { span: cursor..cursor, candidates: Vec::new() };
     }

@@ -69,7 +69,7 @@ impl Axis {
 
     /// Returns the smallest distance between two ticks, or the whole length if there is only one.
     pub(super) fn smallest_gap(&self) -> f64 {
-        self.ticks.windows(2).map(|pair| pair[1].position - pair[0].position).fold(1.0, f64::min)
+        self.ticks.array_windows().map(|[tick, next]| next.position - tick.position).fold(1.0, f64::min)
     }
 
     pub(super) fn is_logarithmic(&self) -> bool {
@@ -90,7 +90,7 @@ fn parse_numbers(values: &[String]) -> Option<Vec<f64>> {
 
     let mut sorted = numbers.clone();
     sorted.sort_by(f64::total_cmp);
-    let has_no_ties = sorted.windows(2).all(|pair| pair[0] < pair[1]);
+    let has_no_ties = sorted.array_windows().all(|[a, b]| a < b);
     let has_range = (max(&numbers) - min(&numbers)).is_normal();
     (has_no_ties && has_range).then_some(numbers)
 }

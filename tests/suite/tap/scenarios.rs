@@ -17,7 +17,6 @@ use libp2p::{
     multiaddr::Protocol,
     swarm::SwarmEvent,
 };
-use rustix::fs::{FlockOperation, flock};
 use tokio::sync::oneshot;
 
 use super::{
@@ -230,7 +229,7 @@ fn wait_until_unlocked(path: &Path) {
     let (result_tx, result_rx) = mpsc::channel();
     thread::spawn(move || {
         // Closing the file would not be enough to release this lock, for the same reason.
-        let result = flock(&file, FlockOperation::LockShared).and_then(|()| flock(&file, FlockOperation::Unlock));
+        let result = file.lock_shared().and_then(|()| file.unlock());
         let _ = result_tx.send(result);
     });
     result_rx

@@ -62,7 +62,7 @@ impl Check {
     }
 
     fn is_disputed(&self) -> bool {
-        self.copies.windows(2).any(|pair| pair[0].value != pair[1].value)
+        self.copies.array_windows().any(|[a, b]| a.value != b.value)
     }
 }
 

@@ -21,7 +21,7 @@ const MAX_GROUPS: usize = 10;
 pub(super) fn deciding_bits(mut positions: Vec<Position>) -> Vec<u16> {
     positions.sort_unstable();
     positions.dedup();
-    let mut bits: Vec<u16> = positions.windows(2).map(|pair| pair[0].common_prefix(&pair[1])).collect();
+    let mut bits: Vec<u16> = positions.array_windows().map(|[a, b]| a.common_prefix(b)).collect();
     bits.sort_unstable();
     bits
 }

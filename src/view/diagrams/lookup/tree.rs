@@ -113,7 +113,7 @@ impl Path {
 
     /// Returns each referral whose two ends are shown: its hop, the line of the referrer, and that of the peer.
     fn referrals(&self) -> impl Iterator<Item = (usize, usize, usize)> {
-        (1..).zip(self.0.windows(2)).filter_map(|(hop, ends)| Some((hop, ends[0]?, ends[1]?)))
+        (1..).zip(self.0.array_windows()).filter_map(|(hop, &[from, to])| Some((hop, from?, to?)))
     }
 
     /// Returns whether the path goes beyond this node's routing table.

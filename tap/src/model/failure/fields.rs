@@ -111,7 +111,7 @@ fn parse_legacy_message(message: &str) -> Failure {
     let message = strip_address(message);
     let lowercase = message.to_lowercase();
 
-    if let Some(timeout) = lowercase.strip_prefix("closed after ").and_then(|text| text.strip_suffix(" of rest")) {
+    if let Some(timeout) = lowercase.strip_circumfix("closed after ", " of rest") {
         return Failure::Idle(humantime::parse_duration(timeout).unwrap_or(FALLBACK_IDLE_TIMEOUT));
     }
     if let Some(peer) = message.strip_prefix(WRONG_PEER_PREFIX).and_then(parse_peer_id) {

@@ -127,8 +127,7 @@ pub(crate) fn register_position(
 /// Builds a synthetic ID from `header` and the longest suffix of `name` that fits after it.
 fn encode_id(header: &[u8], name: &str) -> Option<PeerId> {
     let available = MAX_DIGEST_LEN - header.len();
-    let earliest_start = name.len().saturating_sub(available);
-    let start = (earliest_start..=name.len()).find(|index| name.is_char_boundary(*index))?;
+    let start = name.ceil_char_boundary(name.len().saturating_sub(available));
     let digest = [header, &name.as_bytes()[start..]].concat();
 
     HAS_SYNTHETIC_IDS.store(true, Ordering::Relaxed);

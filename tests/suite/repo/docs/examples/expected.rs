@@ -83,7 +83,7 @@ fn mask_durations(text: &str) -> String {
 fn matches_wildcards(pattern: &str, text: &str) -> bool {
     let Some((start, pattern)) = pattern.split_once(WILDCARD) else { return pattern == text };
     let (middle, end) = pattern.rsplit_once(WILDCARD).unwrap_or(("", pattern));
-    let Some(mut rest) = text.strip_prefix(start).and_then(|rest| rest.strip_suffix(end)) else { return false };
+    let Some(mut rest) = text.strip_circumfix(start, end) else { return false };
 
     for part in middle.split(WILDCARD) {
         let Some((_, after)) = rest.split_once(part) else { return false };
