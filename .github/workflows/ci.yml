@@ -40,6 +40,9 @@ jobs:
       - uses: actions/checkout@v7
       # The checkout belongs to the runner's user, so git would refuse it as root.
       - run: git config --global --add safe.directory '*'
+      - uses: actions/setup-node@v7
+        with:
+          node-version: 26
       - uses: Swatinem/rust-cache@v2
       - run: .ci/test
 

@@ -7,14 +7,6 @@ import { ping } from '@libp2p/ping'
 import { webSockets } from '@libp2p/websockets'
 import { createLibp2p } from 'libp2p'
 
-// Node.js 20 lacks them.
-globalThis.WebSocket ??= (await import('ws')).WebSocket
-Promise.withResolvers ??= () => {
-  const parts = {}
-  parts.promise = new Promise((resolve, reject) => Object.assign(parts, { resolve, reject }))
-  return parts
-}
-
 // By default, js-libp2p gives up on a request or a ping after five seconds, which a busy machine can exceed.
 const timeout = { minTimeout: 60_000 }
 

@@ -53,7 +53,7 @@ pub(crate) fn run_with_mount(mount: &str, script: &str) -> Option<String> {
 pub(crate) fn node_js_command() -> Option<Command> {
     let dir = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/js");
     if !dir.join("node_modules").exists() || !runs("node", &["--version"]) {
-        report_missing_tool("js-libp2p (Node.js, and `npm install` in tests/js)");
+        report_missing_tool("js-libp2p (Node.js 26, and `npm install` in tests/js)");
         return None;
     }
 
