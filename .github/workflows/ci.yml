@@ -13,8 +13,7 @@ concurrency:
   cancel-in-progress: true
 
 jobs:
-  # New versions of Rust add lints, so this job uses the `rust-version` of Cargo.toml. A rust-toolchain.toml would
-  # impose it on users too.
+  # New versions of Rust add lints, so this job uses a fixed one. A rust-toolchain.toml would impose it on users too.
   lint:
     runs-on: ubuntu-latest
     timeout-minutes: 60
