@@ -23,4 +23,4 @@ pub use time::{
     format_session_time, format_short_duration,
 };
 
-pub(crate) use text::{lowercase_first, to_clause};
+pub(crate) use text::{format_beginning, lowercase_first, to_clause};

@@ -11,6 +11,7 @@ pub mod diagnosis;
 pub mod filter;
 mod find;
 mod history;
+pub mod log;
 mod name_index;
 mod names;
 pub mod notices;
@@ -47,6 +48,7 @@ use crate::{
 use crawl::CrawlHistory;
 pub use history::HistoryStart;
 use kadscope_tap::internal::push_bounded;
+use log::Log;
 use peers::{
     addresses::AddressLog, changes::RoutingChangeLog, reports::PeerReports, tables::RemoteTables, turnover::TurnoverLog,
 };
@@ -91,6 +93,8 @@ pub struct State {
     /// How many matching values or acknowledgments a query needs to succeed.
     pub quorum: Quorum,
     pub peers: Peers,
+    /// What has happened, in the order of time.
+    pub log: Box<Log>,
     pub turnover: TurnoverLog,
     pub address_log: AddressLog,
     pub buckets: Buckets,
@@ -168,6 +172,7 @@ impl State {
             network: None,
             stores_only_signed_values: false,
             name: None,
+            log: Box::new(Log::new(session.peer)),
             turnover: TurnoverLog::default(),
             quorum: Quorum::One,
             peers: Peers::new(session.peer),

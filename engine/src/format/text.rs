@@ -64,6 +64,12 @@ pub fn preview_value(value: &[u8]) -> String {
     preview_value_with_limit(value, MAX_VALUE_CHARS)
 }
 
+/// Formats as much of a value as the chart shows.
+pub(crate) fn format_beginning(value: &[u8]) -> String {
+    const MAX_CHARS: usize = 24;
+    preview_value_with_limit(value, MAX_CHARS)
+}
+
 /// Formats a value as text or hex. A value longer than `max_chars` is truncated and followed by its size.
 pub fn preview_value_with_limit(value: &[u8], max_chars: usize) -> String {
     let truncated = truncate_chars(&format_value(value), max_chars);

@@ -5,6 +5,7 @@
 //! are changes to the values of peers, before they are confirmed. If that fails, a kadscope's new value is declined.
 //! Other programs do not check whether a value was stored, so theirs are served from memory.
 
+mod arrivals;
 mod capacity;
 mod expiry;
 mod held;
@@ -12,6 +13,7 @@ mod providers;
 mod tombstones;
 mod versions;
 
+pub(super) use arrivals::{describe_arrival, judge_arrival, put_value_delivery};
 pub(super) use tombstones::Tombstone;
 pub(super) use versions::{HeldValue, Role};
 
@@ -38,7 +40,7 @@ use crate::{
         Digest, Failure, Key, MAX_REPORTED_VALUE, NodeEvent, RecordOrigin, RemovalReason, Stamp, StoredProvider,
         StoredRecord, Version, name, plain_error_message,
     },
-    event::{RecordKind, RecordName},
+    event::{Arrival, RecordKind, RecordName},
     time_of_day,
 };
 use providers::Presence;
@@ -51,6 +53,8 @@ pub(super) const MIN_SENT_TTL: Duration = Duration::from_secs(2);
 pub(super) enum StoreChange {
     /// A peer has sent a value, which is not stored yet.
     Received { record: Record, sender: PeerId },
+    /// The store has taken a value that has no version, such as an IPNS record.
+    Stored(Box<Arrival>),
     /// A record has left the store, or a peer has replaced this node's IPNS record.
     Removed(RecordName),
     /// The machine was suspended for this long.
@@ -432,7 +436,16 @@ impl RecordStore for Store {
 
         let name = RecordName::value(to_key(&record.key));
         let stamp = Stamp::new(Version::UNKNOWN, &record.value);
-        self.insert(record, ValueInfo { stamp, role: Role::Replica { sender }, published_expiry: None })?;
+        let info = ValueInfo { stamp, role: Role::Replica { sender }, published_expiry: None };
+        if self.upkeep.is_none() {
+            return self.insert(record, info);
+        }
+
+        let before = self.held_value(&name.key);
+        let mut arrival = describe_arrival(&name.key, &record.value, sender, put_value_delivery(&record, sender));
+        self.insert(record, info)?;
+        arrival.outcome = judge_arrival(stamp.digest, before, self.held_value(&name.key));
+        self.queue_for_upkeep(StoreChange::Stored(arrival));
         self.queue_for_upkeep(StoreChange::Removed(name));
         Ok(())
     }

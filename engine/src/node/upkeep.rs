@@ -186,6 +186,7 @@ impl Upkeep {
     pub(super) fn on_store_change(&mut self, change: StoreChange, node: &mut impl LocalNode, now: Instant) {
         match change {
             StoreChange::Received { record, sender } => self.on_put_value(record, sender, node, now),
+            StoreChange::Stored(arrival) => self.report(Report::Received(arrival)),
             // A peer's value may have taken the place of an expired one already.
             StoreChange::Removed(record) if self.settings.is_versioned(&record) && node.held(&record.key).is_some() => {
             }

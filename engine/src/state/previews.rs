@@ -4,18 +4,22 @@ use std::{collections::VecDeque, sync::Arc};
 
 use crate::{
     dht::{Digest, Key, SignedValue},
-    format::preview_value_with_limit,
+    format::format_beginning,
     state::push_bounded,
 };
 
 const MAX_PREVIEWS: usize = 256;
-const MAX_VALUE_CHARS: usize = 24;
 
 /// The beginning of a value as text. It is not escaped yet.
 pub type Preview = Arc<str>;
 
 pub fn preview(value: &[u8]) -> Preview {
-    preview_value_with_limit(value, MAX_VALUE_CHARS).into()
+    format_beginning(value).into()
+}
+
+/// Returns `None` for a signed record, whose first bytes say nothing.
+pub(super) fn preview_if_plain(key: &Key, value: &[u8]) -> Option<Preview> {
+    SignedValue::decode(key, value).is_none().then(|| preview(value))
 }
 
 #[derive(Clone, Debug, Default)]
@@ -26,11 +30,16 @@ impl Previews {
         self.0.iter().rfind(|(other, _)| *other == digest).map(|(_, preview)| Arc::clone(preview))
     }
 
-    /// Remembers a value, unless it is a signed record, whose first bytes say nothing.
+    /// Remembers a value, unless it is a signed record.
     pub(in crate::state) fn insert(&mut self, key: &Key, value: &[u8]) {
-        let digest = Digest::new(value);
-        if self.get(digest).is_none() && SignedValue::decode(key, value).is_none() {
-            push_bounded(&mut self.0, (digest, preview(value)), MAX_PREVIEWS);
+        if let Some(preview) = preview_if_plain(key, value) {
+            self.insert_text(Digest::new(value), preview);
+        }
+    }
+
+    pub(in crate::state) fn insert_text(&mut self, digest: Digest, preview: Preview) {
+        if self.get(digest).is_none() {
+            push_bounded(&mut self.0, (digest, preview), MAX_PREVIEWS);
         }
     }
 }

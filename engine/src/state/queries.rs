@@ -75,6 +75,15 @@ impl Queries {
         self.running.values().rev().chain(self.finished.iter().map(Arc::as_ref))
     }
 
+    /// Returns a query that is no longer observed. If it is still running, it ends unseen at the time `end`.
+    pub(super) fn share_as_finished(&self, id: QueryId, end: Timestamp) -> Option<Arc<Query>> {
+        let Some(running) = self.running.get(&id) else {
+            return self.finished.iter().find(|query| query.id == id).cloned();
+        };
+        let outcome = Outcome { unseen: true, ..Outcome::default() };
+        Some(Arc::new(Query { finished: Some(end), outcome, ..running.clone() }))
+    }
+
     pub(super) fn get_mut(&mut self, id: QueryId) -> Option<&mut Query> {
         self.running.get_mut(&id).or_else(|| self.finished.iter_mut().find(|query| query.id == id).map(Arc::make_mut))
     }
@@ -144,7 +153,8 @@ impl Queries {
         true
     }
 
-    /// Finishes a query with the counts that kad reports. Returns whether the query was running.
+    /// Finishes a query with the counts that kad reports. Returns the logged queries that had to make room for it, or
+    /// `None` if it was not running.
     pub(super) fn on_finished(
         &mut self,
         id: QueryId,
@@ -152,19 +162,21 @@ impl Queries {
         outcome: Outcome,
         session: &SessionInfo,
         now: Timestamp,
-    ) -> bool {
-        let Some(mut query) = self.running.remove(&id) else { return false };
+    ) -> Option<Vec<QueryId>> {
+        let mut query = self.running.remove(&id)?;
+        let mut dropped = Vec::new();
         query.finish(totals, outcome, &session.peer, now);
         self.finished.push_front(Arc::new(query));
         let upkeep = self.finished.iter().enumerate().filter(|(_, query)| query.is_upkeep && query.deferral.is_none());
         if let Some(excess) = upkeep.map(|(index, _)| index).nth(MAX_FINISHED_UPKEEP_QUERIES) {
-            self.finished.remove(excess);
+            dropped.extend(self.finished.remove(excess));
         }
         if self.finished.len() > MAX_FINISHED_QUERIES {
-            self.finished.remove(self.most_expendable(session));
+            dropped.extend(self.finished.remove(self.most_expendable(session)));
             self.has_overflowed = true;
         }
-        true
+        dropped.retain(|query| !query.is_routine() || !query.is_successful());
+        Some(dropped.iter().map(|query| query.id).collect())
     }
 
     /// Returns the index of the finished query to drop, which is never the newest.

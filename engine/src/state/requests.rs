@@ -244,8 +244,9 @@ impl RequestLog {
         push_bounded(&mut self.identify_samples, delay, MAX_SAMPLES);
     }
 
-    /// Adopts the totals from a snapshot, and appends those of its requests that are not listed yet.
-    pub(super) fn merge_snapshot(&mut self, snapshot: &Requests<Duration>, now: Timestamp) {
+    /// Adopts the totals from a snapshot, and appends those of its requests that are not listed yet. Returns those.
+    pub(super) fn merge_snapshot(&mut self, snapshot: &Requests<Duration>, now: Timestamp) -> Vec<ReceivedRequest> {
+        let mut added = Vec::new();
         let mut last_known_number = self.received_count();
         if snapshot.total_received() < last_known_number {
             // Totals never decrease, so the snapshot is from another run or is invalid.
@@ -277,8 +278,10 @@ impl RequestLog {
                 reply: request.reply,
             };
             self.incoming.push(&request);
+            added.push(request.clone());
             push_bounded(&mut self.inbound, request, MAX_LISTED);
         }
+        added
     }
 
     /// Returns the totals and the latest inbound requests in the format of a snapshot.

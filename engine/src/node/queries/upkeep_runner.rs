@@ -465,6 +465,8 @@ fn report_event(report: Report, query: Option<QueryId>) -> Event {
         Report::SendCanceled(RecordName { kind, key }) => Event::SendCanceled { key, kind },
         Report::HandedOver { key, peer } => Event::RecordHandedOver { key, peer },
         Report::Confirmed { peer, keys } => Event::ValuesConfirmed { peer, keys },
+        Report::Received(arrival) => Event::ValueReceived(arrival),
+        Report::Delivered(receipt) => Event::ValueDelivered(receipt),
         Report::Ignored { key, from } => Event::RecordIgnored { key, from },
         Report::Exchanged { peer, direction, count } => Event::ValuesExchanged { peer, direction, count },
         Report::Warning(warning) => Event::Notice { warning },

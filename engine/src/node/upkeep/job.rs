@@ -7,7 +7,7 @@ use libp2p::kad::Record;
 use super::schedule::Generation;
 use crate::{
     dht::{Direction, Key, Kind, PeerId, Position, Stamp, Version, newest::ValueCopy},
-    event::{RecordKind, RecordName, Warning},
+    event::{Arrival, Receipt, RecordKind, RecordName, Warning},
     node::{
         store::{HeldValue, Tombstone},
         version_protocol::{Reply, Request},
@@ -71,6 +71,8 @@ pub(in crate::node) enum Report {
     Sent(RecordName),
     /// A queued record was removed or replaced.
     SendCanceled(RecordName),
+    Received(Box<Arrival>),
+    Delivered(Box<Receipt>),
     HandedOver {
         key: Key,
         peer: PeerId,

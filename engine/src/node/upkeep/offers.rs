@@ -12,7 +12,7 @@ use super::{
 };
 use crate::{
     dht::{Direction, Key, PeerId, Version},
-    event::RecordName,
+    event::{Receipt, RecordName},
     node::{
         store::Role,
         version_protocol::{FULL_PAYLOAD_SIZE, Item, MAX_ITEMS, MAX_KEY_SIZE, Offer, Reply, Request, Response},
@@ -171,6 +171,11 @@ impl Upkeep {
         let mut count = 0;
         let mut confirmed = Vec::new();
         for (offer, reply) in request.offers.into_iter().zip(response.items) {
+            if offer.detail == Detail::Publication {
+                let holds = if let Reply::Holds { stamp, .. } = reply { Some(stamp.digest) } else { None };
+                let receipt = Receipt { key: offer.key.clone(), peer, digest: offer.stamp.digest, holds };
+                self.report(Report::Delivered(Box::new(receipt)));
+            }
             self.on_reply(peer, &offer, reply, node, now);
             let Reply::Holds { stamp, .. } = reply else { continue };
             // This node's value may have changed since the offer.

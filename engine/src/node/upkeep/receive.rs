@@ -7,9 +7,9 @@ use libp2p::kad::Record;
 use super::{Action, LocalNode, PeerKind, Report, Upkeep, entry::Entry};
 use crate::{
     dht::{Digest, Direction, Key, PeerId, Stamp, Version},
-    event::{DataWarning, RecordName, Warning},
+    event::{DataWarning, Delivery, RecordName, StoreOutcome, Warning},
     node::{
-        store::{HeldValue, Role, to_key},
+        store::{HeldValue, Role, describe_arrival, judge_arrival, put_value_delivery, to_key},
         version_protocol::{Item, MAX_ITEMS, Offer, Reply, Request, Response},
     },
 };
@@ -23,8 +23,20 @@ const REQUEST_COST: usize = 8;
 const MAX_CLOCK_DIFFERENCE: Duration = Duration::from_secs(60);
 
 impl Upkeep {
-    /// Handles a `PUT_VALUE`, which has no version.
+    /// Handles a `PUT_VALUE`, and reports what has become of it. If a version follows, the report waits for that.
     pub(super) fn on_put_value(&mut self, record: Record, sender: PeerId, node: &mut impl LocalNode, now: Instant) {
+        let key = to_key(&record.key);
+        let before = node.held(&key);
+        let mut arrival = describe_arrival(&key, &record.value, sender, put_value_delivery(&record, sender));
+        self.decide_put_value(record, sender, node, now);
+        if self.peers.kind(&sender) != PeerKind::Versioned {
+            arrival.outcome = judge_arrival(arrival.digest, before, node.held(&key));
+            self.report(Report::Received(arrival));
+        }
+    }
+
+    /// Stores or declines the value of a `PUT_VALUE`, which has no version.
+    fn decide_put_value(&mut self, record: Record, sender: PeerId, node: &mut impl LocalNode, now: Instant) {
         let key = to_key(&record.key);
         let held = node.held(&key);
         let tombstone = node.tombstone(&key);
@@ -88,9 +100,23 @@ impl Upkeep {
                 continue;
             }
 
-            let before = node.held(&key).map(|held| held.stamp.digest);
+            let held = node.held(&key);
+            let before = held.map(|held| held.stamp.digest);
+            let delivery = if is_handover { Delivery::Handover } else { Delivery::Put };
+            let value = offer.as_ref().and_then(|offer| offer.value.as_deref());
+            let arrival = value.map(|value| describe_arrival(&key, value, peer, delivery));
             let offered = offer.as_ref().map(|offer| offer.stamp);
             let reply = offer.and_then(|offer| self.on_offer(peer, &key, offer, node, now));
+            if let Some(mut arrival) = arrival {
+                arrival.outcome = judge_arrival(arrival.digest, held, node.held(&key));
+                if !is_handover
+                    && arrival.outcome == StoreOutcome::Held
+                    && held.is_some_and(|held| awaits_version(held, peer))
+                {
+                    arrival.outcome = StoreOutcome::Stored;
+                }
+                self.report(Report::Received(arrival));
+            }
             if self.settings.hands_over && node.held(&key).is_some_and(|held| Some(held.stamp) == offered) {
                 if is_handover {
                     self.turns.on_offered(&key, &peer);
@@ -321,4 +347,9 @@ impl Upkeep {
             self.report(Report::Warning(Warning::ClocksDiffer { peer, difference, is_ahead: clock > own_clock }));
         }
     }
+}
+
+/// Returns whether a `PUT_VALUE` of `sender` has filled a gap with this value, and its version has not followed yet.
+fn awaits_version(held: HeldValue, sender: PeerId) -> bool {
+    !held.stamp.version.is_known() && held.role == Role::Replica { sender }
 }

@@ -178,6 +178,8 @@ fn estimate_size(event: &Event) -> usize {
             // The estimate includes the derived data.
             ITEM_BYTES * (4 + 2 * outcome.closest.len() + outcome.unconfirmed.len())
         }
+        Event::ValueReceived(arrival) => 3 * ITEM_BYTES + arrival.key.bytes().len(),
+        Event::ValueDelivered(receipt) => 3 * ITEM_BYTES + receipt.key.bytes().len(),
         Event::WatchStarted { key } => key.bytes().len(),
         Event::PeerAddresses { addresses, .. } => 2 * ITEM_BYTES * addresses.len(),
         Event::StoreChecked { checks, .. } => ITEM_BYTES * checks.len(),

@@ -30,11 +30,13 @@ impl State {
         }
         if self.reports_losses() && self.session.program.is_none() && self.peers.hide_if_visitor(peer, now) {
             self.turnover.forget_visit(peer);
+            self.log.forget_visit(peer);
             self.notices.forget_visit(peer);
             self.peak_table_size = self.peak_table_size.saturating_sub(1).max(self.buckets.entry_count());
         }
         if self.peers.get(&peer).is_some_and(Peer::is_temporary) {
             self.requests.incoming.mark_as_temporary(&peer);
+            self.log.mark_as_temporary(&peer);
         }
         self.peers.remove_if_temporary(peer);
         has_changed
@@ -112,6 +114,7 @@ impl State {
     fn report_join(&mut self, peer: PeerId, now: Timestamp) {
         if self.reports_losses() && self.peers.mark_as_joined(peer) {
             self.turnover.record(peer, TurnoverKind::Joined, now);
+            self.log.on_turnover(peer, TurnoverKind::Joined, now);
         }
     }
 
@@ -120,17 +123,20 @@ impl State {
         let is_acquaintance = self.peers.get(&peer).is_some_and(Peer::is_acquaintance);
         if is_acquaintance {
             self.turnover.record(peer, kind, now);
+            self.log.on_turnover(peer, kind, now);
         }
         is_acquaintance
     }
 
     pub(in crate::state) fn on_guest_joined(&mut self, peer: PeerId, now: Timestamp) -> bool {
         self.turnover.record(peer, TurnoverKind::Joined, now);
+        self.log.on_turnover(peer, TurnoverKind::Joined, now);
         self.notices.add(NoticeKind::GuestJoined(peer), now)
     }
 
     pub(in crate::state) fn on_guest_left(&mut self, peer: PeerId, failure: &Failure, now: Timestamp) -> bool {
         self.turnover.record(peer, TurnoverKind::Lost, now);
+        self.log.on_turnover(peer, TurnoverKind::Lost, now);
         let text = format!("guest {} left and is unreachable: {failure}", short_id(&peer));
         self.notices.add(NoticeKind::Turnover { tone: Tone::Problem, text }, now)
     }
@@ -315,7 +321,7 @@ mod tests {
         ] {
             state.apply(&event.into(), at_secs(60));
         }
-        assert_eq!(state.turnover.newest_first().next(), None);
+        assert_eq!(state.log.turnover().next(), None);
     }
 
     #[test]

@@ -13,8 +13,8 @@ use super::{
 };
 use crate::{
     dht::{
-        Cause, Failure, Key, Kind, Outcome, PeerId, Phase, QueryCall, QueryId, QueryReturn, RegionPutSummary, Rpc,
-        RpcKind, SizeEstimate, Timestamp, format_if_shortened,
+        Cause, Digest, Failure, Key, Kind, Outcome, PeerId, Phase, QueryCall, QueryId, QueryReturn, RegionPutSummary,
+        Rpc, RpcKind, SizeEstimate, Timestamp, format_if_shortened,
         id_space::IdSpace,
         name,
         newest::{self, Choice, ChosenValue, ValueCopy},
@@ -87,6 +87,8 @@ pub struct Query {
     pub is_repeat: bool,
     /// The value of a `put`, if it is known.
     pub sent_value: Option<Preview>,
+    /// The digest of the value that the query stores, if it is known.
+    pub sent_digest: Option<Digest>,
     /// The number of matching values or acknowledgments that the query needs to succeed.
     pub quorum_size: usize,
     pub started: Timestamp,
@@ -182,6 +184,7 @@ impl Query {
             is_upkeep: false,
             is_repeat: false,
             sent_value: None,
+            sent_digest: None,
             quorum_size: needed,
             started,
             wall_clock_start: None,

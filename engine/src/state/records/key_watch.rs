@@ -35,6 +35,16 @@ pub struct CopyChange {
     pub is_update: bool,
 }
 
+/// What a node has said that it holds, which may be nothing.
+#[derive(Clone, Copy)]
+pub(in crate::state) struct WatchedCopy(Option<Stamp>);
+
+impl WatchedCopy {
+    pub(in crate::state) fn digest(self) -> Option<Digest> {
+        self.0.map(|stamp| stamp.digest)
+    }
+}
+
 impl KeyWatch {
     pub fn key(&self) -> Option<&Key> {
         self.key.as_ref()
@@ -44,8 +54,16 @@ impl KeyWatch {
         self.changes.iter().rev()
     }
 
+    /// Returns a node's standing response about a key.
+    pub(in crate::state) fn response(&self, key: &Key, node: &PeerId) -> Option<WatchedCopy> {
+        self.responses(key).find(|(peer, ..)| peer == node).map(|(_, stamp, _)| WatchedCopy(stamp))
+    }
+
     /// Returns the standing responses about a key, each with the time since which it has been the same.
-    pub(super) fn responses(&self, key: &Key) -> impl Iterator<Item = (PeerId, Option<Stamp>, Timestamp)> + Clone {
+    pub(in crate::state) fn responses(
+        &self,
+        key: &Key,
+    ) -> impl Iterator<Item = (PeerId, Option<Stamp>, Timestamp)> + Clone {
         let is_watched = self.key.as_ref().is_some_and(|watched| watched.bytes() == key.bytes());
         self.responses.iter().filter(move |_| is_watched).map(|(peer, (stamp, since))| (*peer, *stamp, *since))
     }

@@ -8,19 +8,19 @@ use std::{
 
 use crate::{
     dht::{
-        Bucket, Cause, Change, ChangeCause, Circuit, Direction, EarlierChange, Entry, Failure, Key, Kind, Mode,
+        Bucket, Cause, Change, ChangeCause, Circuit, Digest, Direction, EarlierChange, Entry, Failure, Key, Kind, Mode,
         Multiaddr, NodeEvent, Obstacle, Outcome, PeerId, Phase, QueryCall, QueryId, QueryReturn, RecordOrigin,
         RegionPutSummary, RemovalReason, Reply, Request, Requests, RoutingChange, Rpc, RpcKind, SessionInfo,
         SizeEstimate, StoredProvider, StoredRecord, Via, Way,
         newest::{ChosenValue, Criterion},
     },
     event::{
-        AddressCheck, AddressReport, Announcement, Caption, CaptionSpan, CommandId, CommandReply, CopyReport,
-        CrawlCounts, CrawlEnd, CrawlPlan, CrawlSummary, CuePosition, DialStatus, EarlierNotice, Event, GroundTruth,
-        History, IgnoredResponse, KeyReport, LostPeer, LyingPeers, MdnsInterface, MdnsReport, NetworkFaults, NodeIndex,
-        NodeRoles, PeerCopy, PingReport, ProviderCheck, ProviderStatus, Quorum, Reachability, RecordKind, RemoteBucket,
-        RemoteEntry, RemoteTable, StartedNodes, StoreCheck, Tone, Traffic, UncheckedReason, UnusableReason,
-        VisitedPeer, Warning, verdict::OutcomeCode,
+        AddressCheck, AddressReport, Announcement, Arrival, Caption, CaptionSpan, CommandId, CommandReply, CopyReport,
+        CrawlCounts, CrawlEnd, CrawlPlan, CrawlSummary, CuePosition, Delivery, DialStatus, EarlierNotice, Event,
+        GroundTruth, History, IgnoredResponse, KeyReport, LostPeer, LyingPeers, MdnsInterface, MdnsReport,
+        NetworkFaults, NodeIndex, NodeRoles, PeerCopy, PingReport, ProviderCheck, ProviderStatus, Quorum, Reachability,
+        Receipt, RecordKind, RemoteBucket, RemoteEntry, RemoteTable, StartedNodes, StoreCheck, StoreOutcome, Tone,
+        Traffic, UncheckedReason, UnusableReason, VisitedPeer, Warning, verdict::OutcomeCode,
     },
     format::Message,
     recording::line::{CommandResult, Derived, FinishedQuery},
@@ -88,7 +88,23 @@ pub(super) fn sample_events() -> Vec<(Event, Derived)> {
     all.push((NodeEvent::Session(SessionInfo::new(peer(1))).into(), Derived::Acknowledges));
     all.push((Event::CommandAccepted { command_id: CommandId(1) }, Derived::Nothing));
     all.extend(without_derived(version_and_lan_events()));
+    all.extend(without_derived(delivery_events()));
     all
+}
+
+fn delivery_events() -> Vec<Event> {
+    let digest = Digest::new(b"hello");
+    let mut events = Vec::new();
+    for (outcome, delivery) in StoreOutcome::ALL.into_iter().zip(Delivery::ALL.into_iter().cycle()) {
+        let preview = (outcome != StoreOutcome::Declined).then(|| "hello".to_owned());
+        events.push(Event::ValueReceived(
+            Arrival { key: key(), from: peer(2), delivery, digest, preview, outcome }.into(),
+        ));
+    }
+    for holds in [Some(digest), None] {
+        events.push(Event::ValueDelivered(Receipt { key: key(), peer: peer(2), digest, holds }.into()));
+    }
+    events
 }
 
 fn version_and_lan_events() -> Vec<Event> {

@@ -6,7 +6,7 @@ use super::{Holders, Holding, Oracle, Provision, Subject, sightings::RecordLog};
 use crate::{
     dht::{Key, PeerId, Timestamp},
     event::RecordKind,
-    state::{Query, State, peers::turnover::TurnoverKind},
+    state::{Query, State, log::TurnoverKind},
 };
 
 /// The changes that a query's result cannot know of. [`Holders`] tells what has become of each peer's copy.
@@ -78,7 +78,7 @@ impl State {
 
     /// Returns the peers that joined after a query had stored its record and have since received it, oldest first.
     pub fn reached_newcomers(&self, query: &Query, holders: &Holders) -> Vec<PeerId> {
-        let arrivals = self.turnover.since(query.started).filter(|entry| entry.kind == TurnoverKind::Joined);
+        let arrivals = self.log.turnover_since(query.started).filter(|entry| entry.kind == TurnoverKind::Joined);
         let mut newcomers = Vec::new();
         for peer in arrivals.map(|entry| entry.peer) {
             let was_reached = matches!(holders.get(&peer), Holding::Copy | Holding::Sent);

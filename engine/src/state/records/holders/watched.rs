@@ -24,6 +24,7 @@ impl State {
         {
             self.previews.insert(key, value);
         }
+        self.log_watch_response(peer, stamp, now);
         self.key_watch.on_response(peer, stamp, now);
         true
     }
@@ -45,9 +46,9 @@ impl State {
     }
 
     /// Returns the digest of this node's value. Of a large one, only the watch can tell.
-    pub(super) fn own_digest(&self, key: &Key) -> Option<Digest> {
-        let reported = || self.key_watch.responses(key).find(|(peer, ..)| *peer == self.session.peer)?.1;
-        self.records.find_value(key)?.value.as_deref().map(Digest::new).or_else(|| Some(reported()?.digest))
+    pub(in crate::state) fn own_digest(&self, key: &Key) -> Option<Digest> {
+        let reported = || self.key_watch.response(key, &self.session.peer)?.digest();
+        self.records.find_value(key)?.value.as_deref().map(Digest::new).or_else(reported)
     }
 
     /// Adds the standing responses about a key to its log, and the newer value that they may show.

@@ -68,6 +68,7 @@ fn compare_with_recording(member: &Member) -> Comparison {
         notices: _,
         routing_changes: _,
         turnover: _,
+        log: _,
         peak_table_size: _,
         crawls: _,
         // Finished queries and requests, and what they have found.

@@ -1,0 +1,123 @@
+//! Divides the log into groups of entries that share a title.
+
+use std::iter;
+
+use super::{Entry, EntryKind, QueryRef, Request, TurnoverKind};
+use crate::{
+    dht::{Direction, PeerId, Timestamp},
+    state::{Peer, Query, State},
+};
+
+/// More requests in a row from one peer share a title.
+const MAX_SEPARATE_REQUESTS: usize = 3;
+
+/// Neighboring entries of one kind, or a query with its requests.
+#[derive(Clone, Debug)]
+pub struct Group<'a> {
+    /// The entries, oldest first. There is at least one.
+    pub entries: Vec<&'a Entry>,
+    pub query: Option<&'a Query>,
+}
+
+impl<'a> Group<'a> {
+    /// Returns when a query or this part of it began, and otherwise the time of the newest entry.
+    pub fn at(&self) -> Timestamp {
+        match self.query {
+            Some(_) if self.is_continued() => self.entries[0].at,
+            Some(query) => query.started,
+            None => self.entries[self.entries.len() - 1].at,
+        }
+    }
+
+    /// Returns the node that was observed at the time.
+    pub fn node(&self) -> PeerId {
+        self.entries[0].node
+    }
+
+    /// Returns whether this is a later part of a query, because something else has happened since its start.
+    pub fn is_continued(&self) -> bool {
+        matches!(self.entries[0].kind, EntryKind::Request(_))
+    }
+
+    pub fn requests(&self) -> impl Iterator<Item = (&'a Entry, &'a Request)> + Clone {
+        self.entries.iter().filter_map(|&entry| match &entry.kind {
+            EntryKind::Request(request) => Some((entry, request)),
+            _ => None,
+        })
+    }
+}
+
+impl State {
+    /// Returns the groups of the log, newest first.
+    pub fn log_groups(&self) -> impl Iterator<Item = Group<'_>> {
+        let mut shown = self.log.newest_first().filter(|entry| self.is_shown(entry)).peekable();
+        let runs = iter::from_fn(move || {
+            let mut run = vec![shown.next()?];
+            while let Some(earlier) = shown.next_if(|earlier| continues(run[run.len() - 1], earlier)) {
+                run.push(earlier);
+            }
+            Some(run)
+        });
+        runs.flat_map(split_short_run).filter_map(|mut entries| {
+            entries.reverse();
+            let query = match entries[0].query() {
+                Some(query) => Some(self.logged_query(query)?),
+                None => None,
+            };
+            Some(Group { entries, query })
+        })
+    }
+
+    fn logged_query(&self, query: QueryRef) -> Option<&Query> {
+        if query.selection == self.log.selection {
+            self.queries.get(query.id)
+        } else {
+            self.log.earlier_queries.get(&query).map(AsRef::as_ref)
+        }
+    }
+
+    fn is_shown(&self, entry: &Entry) -> bool {
+        let EntryKind::Received(received) = &entry.kind else { return true };
+        let is_temporary =
+            received.is_from_temporary_peer || self.peers.get(&received.from).is_some_and(Peer::is_temporary);
+        // In a demo, such a request is already in the log as that of its sender, unless nobody has typed its query.
+        let is_retold = received.is_from_snapshot && self.session.is_demo();
+        !is_temporary && !is_retold && !received.is_repeat
+    }
+}
+
+/// Returns whether an entry may share a title with the one before it.
+fn continues(entry: &Entry, earlier: &Entry) -> bool {
+    if entry.query().is_some() {
+        return entry.query() == earlier.query();
+    }
+    if entry.node != earlier.node || !earlier.is_recent(entry.at) {
+        return false;
+    }
+    match (&entry.kind, &earlier.kind) {
+        (EntryKind::Received(received), EntryKind::Received(earlier)) => received.from == earlier.from,
+        (EntryKind::Turnover(turnover), EntryKind::Turnover(earlier)) => matches!(
+            (turnover.kind, earlier.kind),
+            (TurnoverKind::Joined, TurnoverKind::Joined)
+                | (
+                    TurnoverKind::Handover { direction: Direction::Out, .. },
+                    TurnoverKind::Handover { direction: Direction::Out, .. }
+                )
+        ),
+        (EntryKind::Copy(change), EntryKind::Copy(earlier)) => {
+            change.peer != earlier.peer && change.is_same_news(earlier) && change.kind == earlier.kind
+        }
+        _ => false,
+    }
+}
+
+/// Gives each of a few received requests a group of its own.
+fn split_short_run(run: Vec<&Entry>) -> Vec<Vec<&Entry>> {
+    let request_count =
+        |entry: &&Entry| if let EntryKind::Received(received) = &entry.kind { received.count } else { 0 };
+    if (1..=MAX_SEPARATE_REQUESTS).contains(&run.iter().map(request_count).sum()) {
+        run.into_iter().map(|entry| vec![entry]).collect()
+    } else {
+        vec![run]
+    }
+}

@@ -1,0 +1,170 @@
+//! Logs the requests of peers other than `FIND_NODE`, and what the store has done with the values that they sent.
+//!
+//! A `PUT_VALUE` and the store's report arrive in either order. The first adds the entry, and the second completes it.
+
+use super::{EntryKind, Log};
+use crate::{
+    dht::{Digest, Key, PeerId, Reply, RpcKind, Timestamp},
+    event::StoreOutcome,
+    state::{previews::Preview, requests::ReceivedRequest},
+};
+
+/// Of a longer run of requests from one peer, the earlier ones are only counted, so that they push nothing out of the
+/// log. This is more than a peer can have open at once.
+const MAX_RUN: usize = 256;
+
+/// A request from a peer.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct Received {
+    pub from: PeerId,
+    pub kind: RpcKind,
+    pub key: Option<Key>,
+    pub reply: Option<Reply>,
+    /// The request's number in the list of requests, once it has been reported.
+    pub number: Option<u64>,
+    /// The number of alike requests that the entry stands for.
+    pub count: usize,
+    /// The store's report on a `PUT_VALUE`. Without one, it is only known how the node has responded.
+    pub value: Option<ReceivedValue>,
+    /// Whether the sender is a client that another kadscope has created for a few direct requests.
+    pub(super) is_from_temporary_peer: bool,
+    pub(super) is_from_snapshot: bool,
+    /// Whether the peer has just sent the same value. Beside a slow peer, a `put` sends its value twice.
+    pub(super) is_repeat: bool,
+}
+
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct ReceivedValue {
+    pub digest: Digest,
+    pub preview: Option<Preview>,
+    pub outcome: StoreOutcome,
+}
+
+impl Received {
+    fn new(from: PeerId, kind: RpcKind, key: Option<Key>) -> Self {
+        Self {
+            from,
+            kind,
+            key,
+            reply: None,
+            number: None,
+            count: 1,
+            value: None,
+            is_from_temporary_peer: false,
+            is_from_snapshot: false,
+            is_repeat: false,
+        }
+    }
+
+    /// Returns whether the store is known to have kept the value of a `PUT_VALUE`.
+    pub fn is_stored(&self) -> bool {
+        self.value.as_ref().is_some_and(|value| value.outcome.is_stored())
+    }
+
+    fn is_like(&self, other: &Self) -> bool {
+        let facts =
+            |request: &Self| (request.from, request.kind, request.reply, request.is_stored(), request.is_repeat);
+        facts(self) == facts(other)
+    }
+}
+
+impl Log {
+    /// Returns the requests of peers with their times, newest first.
+    pub fn received(&self) -> impl Iterator<Item = (Timestamp, &Received)> + Clone {
+        self.own_entries().filter_map(|entry| match &entry.kind {
+            EntryKind::Received(received) if !received.is_repeat => Some((entry.at, received)),
+            _ => None,
+        })
+    }
+
+    pub(in crate::state) fn on_received(&mut self, request: &ReceivedRequest) {
+        let key = request.key.as_ref().filter(|_| request.kind == RpcKind::PutValue);
+        let latest = key.and_then(|key| self.recent_puts(request.peer, key, request.at).next());
+        if let Some((index, Received { number: None, .. })) = latest
+            && let EntryKind::Received(received) = self.kind_mut(index)
+        {
+            received.number = Some(request.number);
+            received.reply = request.reply;
+        } else {
+            self.push_request(request, false);
+        }
+    }
+
+    /// Logs a request that a snapshot lists.
+    pub(in crate::state) fn on_received_earlier(&mut self, request: &ReceivedRequest) {
+        self.push_request(request, true);
+    }
+
+    fn push_request(&mut self, request: &ReceivedRequest, is_from_snapshot: bool) {
+        if request.kind != RpcKind::FindNode {
+            let blank = Received::new(request.peer, request.kind, request.key.clone());
+            let received = Received { number: Some(request.number), reply: request.reply, is_from_snapshot, ..blank };
+            self.push_received(received, request.at);
+        }
+    }
+
+    /// Logs the store's report on a `PUT_VALUE`.
+    pub(super) fn on_put_reported(&mut self, from: PeerId, key: &Key, value: ReceivedValue, now: Timestamp) {
+        let has_same_value = |put: &Received| put.value.as_ref().is_some_and(|other| other.digest == value.digest);
+        let puts = || self.recent_puts(from, key, now);
+        // A `put` that has met a newer version raises its own, and sends that without another `PUT_VALUE`.
+        let is_open = |put: &Received| put.value.is_none() || (has_same_value(put) && !put.is_stored());
+        let open = puts().next().filter(|(_, put)| is_open(put)).map(|(index, _)| index);
+        let previous = puts().find(|(_, put)| put.value.is_some());
+        let is_repeat = value.outcome == StoreOutcome::Held && previous.is_some_and(|(_, put)| has_same_value(put));
+
+        if let Some(index) = open
+            && let EntryKind::Received(received) = self.kind_mut(index)
+        {
+            received.is_repeat = is_repeat && received.value.is_none();
+            received.value = Some(value);
+        } else {
+            let blank = Received::new(from, RpcKind::PutValue, Some(key.clone()));
+            self.push_received(Received { value: Some(value), is_repeat, ..blank }, now);
+        }
+    }
+
+    /// Returns the values that a peer has just sent under a key with their indices, newest first.
+    fn recent_puts(&self, from: PeerId, key: &Key, now: Timestamp) -> impl Iterator<Item = (usize, &Received)> {
+        self.recent(now).filter_map(move |(index, entry)| {
+            let EntryKind::Received(put) = &entry.kind else { return None };
+            let is_same_key = put.key.as_ref().is_some_and(|other| other.bytes() == key.bytes());
+            (put.kind == RpcKind::PutValue && is_same_key && put.from == from).then_some((index, put))
+        })
+    }
+
+    fn push_received(&mut self, received: Received, at: Timestamp) {
+        self.push(at, EntryKind::Received(received));
+        self.shorten_run();
+    }
+
+    /// Adds the first entry of a long run to the count of the entry before it, if the two are alike.
+    fn shorten_run(&mut self) {
+        let Some(index) = self.entries.len().checked_sub(MAX_RUN + 1) else { return };
+        let (earlier, later) = (&self.entries[index], &self.entries[index + 1]);
+        let (EntryKind::Received(first), EntryKind::Received(second)) = (&earlier.kind, &later.kind) else { return };
+        let is_in_run = |kind: &EntryKind| matches!(kind, EntryKind::Received(other) if other.from == first.from);
+        if !first.is_like(second)
+            || !earlier.is_recent(later.at)
+            || !self.entries.range(index..).all(|entry| is_in_run(&entry.kind))
+        {
+            return;
+        }
+
+        let count = first.count;
+        self.entries.remove(index);
+        if let EntryKind::Received(second) = self.kind_mut(index) {
+            second.count += count;
+        }
+    }
+
+    pub(in crate::state) fn mark_as_temporary(&mut self, peer: &PeerId) {
+        for index in 0..self.entries.len() {
+            if matches!(&self.entries[index].kind, EntryKind::Received(received) if received.from == *peer)
+                && let EntryKind::Received(received) = self.kind_mut(index)
+            {
+                received.is_from_temporary_peer = true;
+            }
+        }
+    }
+}

@@ -1,0 +1,60 @@
+//! Logs the peers that join or leave, and the values that change hands.
+
+use std::time::Duration;
+
+use super::{EntryKind, Log};
+use crate::dht::{Direction, PeerId, Timestamp};
+pub use crate::state::peers::turnover::{Turnover, TurnoverKind};
+
+/// The peers that a node meets this soon after its start, or after a snapshot, were there before.
+const DISCOVERY_TIME: Duration = Duration::from_secs(2);
+
+impl Log {
+    /// Returns the joins, departures and handovers, newest first.
+    pub fn turnover(&self) -> impl Iterator<Item = &Turnover> + Clone {
+        self.own_entries().filter_map(|entry| match &entry.kind {
+            EntryKind::Turnover(turnover) => Some(turnover),
+            _ => None,
+        })
+    }
+
+    /// Returns the turnover after `time`, newest first.
+    pub fn turnover_since(&self, time: Timestamp) -> impl Iterator<Item = &Turnover> + Clone {
+        self.turnover().take_while(move |turnover| turnover.at > time)
+    }
+
+    /// Logs that a peer has come or gone, unless it only seems so because observing has just begun.
+    pub(in crate::state) fn on_turnover(&mut self, peer: PeerId, kind: TurnoverKind, now: Timestamp) {
+        // A snapshot repeats earlier losses and returns.
+        let grace_period = if kind == TurnoverKind::Joined { DISCOVERY_TIME } else { Duration::ZERO };
+        if now.since(self.observed_since) > grace_period {
+            self.push(now, EntryKind::Turnover(Turnover { at: now, peer, kind }));
+        }
+    }
+
+    pub(in crate::state) fn forget_visit(&mut self, peer: PeerId) {
+        self.entries.retain(|entry| match &entry.kind {
+            EntryKind::Turnover(turnover) => turnover.peer != peer || turnover.kind.is_handover(),
+            _ => true,
+        });
+    }
+
+    /// Logs values that a comparison of versions has moved. A large handover takes several, which share an entry.
+    pub(in crate::state) fn on_exchange(&mut self, peer: PeerId, direction: Direction, count: usize, now: Timestamp) {
+        let earlier = self.recent(now).find_map(|(index, entry)| match entry.kind {
+            EntryKind::Turnover(Turnover {
+                peer: other,
+                kind: TurnoverKind::Handover { direction: way, count },
+                ..
+            }) if other == peer && way == direction => Some((index, count)),
+            _ => None,
+        });
+        let mut total = count;
+        if let Some((index, earlier_count)) = earlier {
+            total = total.saturating_add(earlier_count);
+            self.entries.remove(index);
+        }
+        let kind = TurnoverKind::Handover { direction, count: total };
+        self.push(now, EntryKind::Turnover(Turnover { at: now, peer, kind }));
+    }
+}
