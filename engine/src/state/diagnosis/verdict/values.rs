@@ -318,6 +318,8 @@ struct StoreResults {
     acknowledged: usize,
     /// The peers that acknowledged the value, but did not have it when checked.
     falsely_acknowledged: usize,
+    /// Those of them that had a different value.
+    kept_other_value: usize,
     /// The peers that acknowledged the value, but neither confirmed its version nor returned it when checked.
     unchecked: usize,
     unacknowledged: CheckCounts,
@@ -381,10 +383,14 @@ impl StoreResults {
             }
         }
 
+        let has_kept_other_value =
+            |peer: &&PeerId| check_result(peer) == Some(StoreCheck::Different) && !query.unchecked.contains(peer);
+
         Self {
             requests: query.store_requests as usize,
             acknowledged: query.stored_at.len(),
             falsely_acknowledged,
+            kept_other_value: query.stored_at.iter().filter(has_kept_other_value).count(),
             unchecked,
             unacknowledged,
             failures: FailureSummary::new(failure_count, failures.into_iter()),
@@ -419,6 +425,8 @@ impl StoreResults {
     fn refusal_hint(&self) -> &'static str {
         if !self.has_only_refusals() {
             ""
+        } else if self.kept_other_value > 0 && self.kept_other_value == self.falsely_acknowledged {
+            ". The peers kept a different value, which another node may have put at the same time; run `get` to see it"
         } else if matches!(self.unacknowledged, CheckCounts { other_value: 1.., no_value: 0, unknown: 0, .. }) {
             ". Some implementations, such as py-libp2p, never overwrite an existing value"
         } else {
