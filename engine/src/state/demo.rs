@@ -21,6 +21,7 @@ use std::{
 use super::{
     State,
     filter::{matches_filter, matches_word_start},
+    previews::{Preview, preview_if_plain},
 };
 use crate::{
     command::{NodeSelector, parse_node_number},
@@ -91,10 +92,12 @@ struct Holders {
 }
 
 /// What is known about one node's copy of a value.
-#[derive(Clone, Copy, Debug, Default)]
+#[derive(Clone, Debug, Default)]
 struct HeldCopy {
     expires_at: Option<Timestamp>,
     fingerprint: Option<u64>,
+    /// Copies of the same value share their text.
+    preview: Option<Preview>,
     /// The logical time at which the value came from its publisher.
     published_at: u64,
 }
@@ -431,9 +434,13 @@ impl DemoNetwork {
             let alike = holders.nodes.values().filter(|copy| copy.fingerprint == fingerprint);
             alike.map(|copy| copy.published_at).max().unwrap_or(0)
         };
+        let preview = match holders.nodes.values().find(|copy| copy.fingerprint == fingerprint) {
+            Some(alike) => alike.preview.clone(),
+            None => record.value.as_deref().and_then(|value| preview_if_plain(&record.key, value)),
+        };
         if let Some(copy) = holders.nodes.get_mut(&node_index) {
             let expires_at = record.expires_in.map(|remaining| now.after(remaining));
-            *copy = HeldCopy { expires_at, fingerprint, published_at };
+            *copy = HeldCopy { expires_at, fingerprint, preview, published_at };
         }
     }
 
@@ -441,8 +448,8 @@ impl DemoNetwork {
     /// published one among them.
     pub fn dissenting_holders(&self, kind: RecordKind, key: &Key, node: Option<NodeIndex>) -> BTreeSet<NodeIndex> {
         let Some(Holders { nodes, .. }) = self.holders.get(&(kind, key.clone())) else { return BTreeSet::new() };
-        let latest = self.holders(kind, key).map(|index| nodes[&index]).max_by_key(|copy| copy.published_at);
-        let fingerprint = node.and_then(|node| nodes.get(&node).copied()).or(latest).and_then(|copy| copy.fingerprint);
+        let latest = self.holders(kind, key).map(|index| &nodes[&index]).max_by_key(|copy| copy.published_at);
+        let fingerprint = node.and_then(|node| nodes.get(&node)).or(latest).and_then(|copy| copy.fingerprint);
         self.holders(kind, key).filter(|index| nodes[index].fingerprint != fingerprint).collect()
     }
 
@@ -451,6 +458,11 @@ impl DemoNetwork {
         let Some(holders) = self.holders.get(&(RecordKind::Value, key.clone())) else { return false };
         let mut values = self.holders(RecordKind::Value, key).map(|index| holders.nodes[&index].fingerprint).peekable();
         holders.latest_value.is_some() && values.peek().is_some() && values.all(|value| value != holders.latest_value)
+    }
+
+    /// Returns the beginning of a node's value. Recordings do not say.
+    pub(super) fn value_preview(&self, node_index: NodeIndex, key: &Key) -> Option<Preview> {
+        self.holders.get(&(RecordKind::Value, key.clone()))?.nodes.get(&node_index)?.preview.clone()
     }
 
     /// Returns when a node's copy of a value expires. The publisher's copy never does, and recordings do not say.

@@ -21,13 +21,13 @@ use std::{
 
 use super::RecordEntry;
 use crate::{
-    dht::{Key, Mode, PeerId, SignedValue, Timestamp},
+    dht::{Key, Mode, PeerId, Timestamp, WATCH_TIMEOUT},
     event::{NodeIndex, RecordKind},
     format::{format_ago, format_long_duration},
     state::{
         DemoNetwork, Query, State,
         demo::{LifecycleState, NodeRole},
-        previews::{Preview, preview},
+        previews::{Preview, preview_if_plain},
     },
 };
 use sightings::{Fingerprint, RecordLog, Sighting};
@@ -131,9 +131,23 @@ pub struct Holders {
     pub peers: BTreeMap<PeerId, NodeHolding>,
     /// Those of them that had the record when they were last checked.
     seen_with_record: BTreeSet<PeerId>,
+    /// When each peer was last seen, unless a standing response or a demo's store backs what is known of it.
+    stale: BTreeMap<PeerId, Timestamp>,
+    /// The values in the stores of demo nodes.
+    demo_values: BTreeMap<PeerId, Preview>,
 }
 
 impl Holders {
+    /// Returns `false` if what is known of a node may have changed unnoticed.
+    pub fn is_current(&self, node: &PeerId) -> bool {
+        !self.stale.contains_key(node)
+    }
+
+    /// Returns the time of the oldest sighting that is not [current](Self::is_current).
+    pub fn stale_since(&self) -> Option<Timestamp> {
+        self.stale.values().min().copied()
+    }
+
     pub fn get(&self, peer: &PeerId) -> Holding {
         let fallback = if self.evidence == Evidence::Complete { Holding::Nothing } else { Holding::Unchecked };
         self.peers.get(peer).map_or(fallback, |known| known.holding)
@@ -196,7 +210,9 @@ impl State {
                 .filter(|(_, sighting)| sighting.had_record)
                 .map(|(peer, _)| *peer)
                 .collect(),
+            ..Holders::default()
         };
+        holders.stale = self.find_stale_sightings(subject, &log, &holders, now);
         holders.evidence = self.weigh_evidence(subject, &log, &holders);
 
         let (Oracle::Demo(demo) | Oracle::RecordedDemo(demo)) = oracle else { return holders };
@@ -205,6 +221,23 @@ impl State {
         }
         self.apply_ground_truth(subject, &mut holders, demo);
         holders
+    }
+
+    /// A response stands for as long as the watch repeats it. Any other stands as long as one of the watch would.
+    fn find_stale_sightings(
+        &self,
+        subject: Subject,
+        log: &RecordLog,
+        holders: &Holders,
+        now: Timestamp,
+    ) -> BTreeMap<PeerId, Timestamp> {
+        let is_watched =
+            |peer: &PeerId| subject.kind == RecordKind::Value && self.key_watch.response(subject.key, peer).is_some();
+        let is_claim = |peer: &PeerId| {
+            matches!(holders.get(peer), Holding::Copy | Holding::Sent | Holding::OtherValue | Holding::Nothing)
+        };
+        let sightings = log.peers.iter().map(|(peer, sighting)| (*peer, sighting.at));
+        sightings.filter(|(peer, at)| is_claim(peer) && !is_watched(peer) && now.since(*at) >= WATCH_TIMEOUT).collect()
     }
 
     fn is_unread(&self, value: &Fingerprint) -> bool {
@@ -229,7 +262,7 @@ impl State {
         let key = &Key::new(key.bytes());
         let log = self.record_log(Subject::new(RecordKind::Value, key), now);
         let own_value = self.records.find_value(key).and_then(|record| record.value.as_deref());
-        let own = own_value.filter(|value| SignedValue::decode(key, value).is_none()).map(preview);
+        let own = own_value.and_then(|value| preview_if_plain(key, value));
         let own = own.or_else(|| self.previews.get(self.own_digest(key)?));
         let current = log.found.as_ref().map_or_else(|| own.clone(), |found| self.previews.get(found.digest));
 
@@ -239,7 +272,8 @@ impl State {
             _ => None,
         };
         let peers = holders.peers.keys().filter_map(|peer| Some((*peer, value_of(peer)?)));
-        peers.chain(own.map(|value| (self.session.peer, value))).collect()
+        let seen = peers.chain(own.map(|value| (self.session.peer, value)));
+        seen.chain(holders.demo_values.clone()).collect()
     }
 
     /// Returns the k closest of `servers`, which ought to hold a record, closest first.
@@ -358,7 +392,11 @@ impl State {
                 } else {
                     NodeHolding::new(Holding::Copy, "has a copy")
                 };
-                actual.insert(demo.nodes[index].peer, held);
+                let peer = demo.nodes[index].peer;
+                actual.insert(peer, held);
+                if kind == RecordKind::Value {
+                    holders.demo_values.extend(demo.value_preview(index, key).map(|value| (peer, value)));
+                }
             }
             holders.own = actual.remove(&self.session.peer).map(|own| own.holding);
             for guest in demo.guests.servers() {
@@ -369,6 +407,9 @@ impl State {
         for (peer, known) in &mut holders.peers {
             let Some(index) = demo.index_at(&self.peers.position(peer)) else { continue };
             let node = &demo.nodes[index];
+            if is_complete || node.state != LifecycleState::Running {
+                holders.stale.remove(peer);
+            }
             if node.state != LifecycleState::Running {
                 *known = NodeHolding::new(Holding::Gone, "has stopped");
             } else if matches!(node.role, NodeRole::Liar | NodeRole::Sybil) {
