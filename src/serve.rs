@@ -121,7 +121,7 @@ pub async fn run(config: Config) -> Result<Signal, Error> {
                 ViewerEvent::Connected(viewer) => controller.pause_owner.on_connected(&viewer),
                 ViewerEvent::Disconnected(viewer) => controller.pause_owner.on_disconnected(&viewer),
                 ViewerEvent::Watch(_) if read_only => {}
-                ViewerEvent::Watch(key) => controller.commands.watch_key(key),
+                ViewerEvent::Watch(request) => controller.commands.watch_key(request),
                 ViewerEvent::Unreadable { reason, connection } => {
                     controller.commands.acknowledge_next(connection);
                     controller.reject("…".to_owned(), format!("ignoring invalid input from a viewer: {reason}"));

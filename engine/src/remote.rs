@@ -32,7 +32,7 @@ use data_encoding::{Encoding, Specification};
 use parking_lot::Mutex;
 
 use crate::{
-    command::{Command, Context, parse, typed_key},
+    command::{Command, Context, WatchRequest, parse, typed_key},
     dht::Key,
     event::Event,
     recording::{
@@ -61,6 +61,8 @@ static BLANK_BITS: LazyLock<Encoding> = LazyLock::new(|| {
 });
 /// Distinguishes such a line from the indentation of an empty line in a script.
 const WATCH_PREFIX: char = '\x0c';
+/// Begins a line that only renews a watch. An older node ignores it.
+const RENEWAL_PREFIX: char = '\x0b';
 /// The time between two attempts to connect, or to create a spool file.
 const RETRY_INTERVAL: Duration = Duration::from_secs(1);
 /// Tells the user how to restart a child process that has exited.
@@ -214,9 +216,9 @@ impl RemoteNode {
     }
 
     /// Asks the node to watch a key, if it can.
-    pub fn watch_key(&self, key: &Key) {
+    pub fn watch_key(&self, request: &WatchRequest) {
         if self.is_connected() && self.0.host_program.is_none() {
-            let _ = self.0.commands_tx.send((format!("{WATCH_PREFIX}{}", BLANK_BITS.encode(key.bytes())), None));
+            let _ = self.0.commands_tx.send((format_watch_request(request), None));
         }
     }
 
@@ -359,10 +361,16 @@ impl Shared {
     }
 }
 
-/// Returns the key that a viewer's blank line asks the node to watch.
-pub fn parse_watch_request(line: &str) -> Option<Key> {
-    let bits = line.strip_prefix(WATCH_PREFIX)?;
-    BLANK_BITS.decode(bits.as_bytes()).ok().filter(|key| !key.is_empty()).map(Key::new)
+fn format_watch_request(request: &WatchRequest) -> String {
+    let prefix = if matches!(request, WatchRequest::Start(_)) { WATCH_PREFIX } else { RENEWAL_PREFIX };
+    format!("{prefix}{}", BLANK_BITS.encode(request.key().bytes()))
+}
+
+/// Returns the watch that a viewer's blank line asks for.
+pub fn parse_watch_request(line: &str) -> Option<WatchRequest> {
+    let bits = line.strip_prefix([WATCH_PREFIX, RENEWAL_PREFIX])?;
+    let key = BLANK_BITS.decode(bits.as_bytes()).ok().filter(|key| !key.is_empty()).map(Key::new)?;
+    Some(if line.starts_with(WATCH_PREFIX) { WatchRequest::Start(key) } else { WatchRequest::Renew(key) })
 }
 
 /// Writes a line and flushes it.
@@ -377,8 +385,11 @@ mod tests {
 
     #[test]
     fn indented_empty_line_starts_no_watch() {
-        let bits = BLANK_BITS.encode(b"color");
-        assert_eq!(parse_watch_request(&format!("{WATCH_PREFIX}{bits}")), Some(Key::new("color")));
+        for request in [WatchRequest::Start(Key::new("color")), WatchRequest::Renew(Key::new("color"))] {
+            let line = format_watch_request(&request);
+            assert_eq!(line.trim(), "", "an older node would run the line as a command");
+            assert_eq!(parse_watch_request(&line), Some(request));
+        }
         assert_eq!(parse_watch_request(&" ".repeat(8)), None);
     }
 }

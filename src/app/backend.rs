@@ -1,8 +1,7 @@
 //! Where the explorer sends commands: to a live session, or to the player of a recording.
 
 use kadscope_engine::{
-    command::{Command, SessionCommand},
-    dht::Key,
+    command::{Command, SessionCommand, WatchRequest},
     event::CommandReply,
     export::Renderers,
     remote::RemoteNode,
@@ -64,10 +63,10 @@ impl Backend {
         }
     }
 
-    pub(super) fn watch_key(&self, key: Key) {
+    pub(super) fn watch_key(&self, request: WatchRequest) {
         match self {
-            Self::Live(commands) => commands.watch_key(key),
-            Self::Replay(controls) => controls.remote().into_iter().for_each(|remote| remote.watch_key(&key)),
+            Self::Live(commands) => commands.watch_key(request),
+            Self::Replay(controls) => controls.remote().into_iter().for_each(|remote| remote.watch_key(&request)),
         }
     }
 

@@ -70,6 +70,11 @@ impl DisplayState {
         self.drawn.is_animated
     }
 
+    /// Returns what the Queries pane showed in the last frame.
+    pub(super) fn queries_figure(&self) -> view::QueriesFigure {
+        self.drawn.queries_figure
+    }
+
     /// Applies an action to what is displayed, which may freeze or unfreeze it.
     pub(super) fn update(&mut self, ui: &mut Ui, action: Action) -> Vec<Effect> {
         let now = (self.clock)();

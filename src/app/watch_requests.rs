@@ -4,26 +4,60 @@ use std::time::Duration;
 
 use tokio::time::Instant;
 
-use crate::ui::ShownRecord;
-use kadscope_engine::{dht::Key, event::RecordKind};
+use crate::{ui::ShownRecord, view::QueriesFigure};
+use kadscope_engine::{command::WatchRequest, dht::WATCH_RENEWAL_INTERVAL, event::RecordKind};
 
 /// A new key costs a request to every peer, and a paste shows another with each frame.
 const MIN_INTERVAL: Duration = Duration::from_secs(1);
 
-/// A watch ends by itself, so an idle screen soon costs the network nothing. Each query renews it, and so does
-/// each arrival before the first query.
+/// Each query starts a watch, and so does each arrival before the first query. A watch ends by itself unless the chart
+/// renews it, so any other idle screen soon costs the network nothing.
 #[derive(Default)]
 pub(super) struct WatchRequests {
     last: Option<(ShownRecord, Instant)>,
 }
 
 impl WatchRequests {
-    /// Returns the key to ask for now, if any.
-    pub(super) fn next(&mut self, shown: ShownRecord, now: Instant) -> Option<Key> {
-        let is_due = self.last.as_ref().is_none_or(|(last, at)| *last != shown && now >= *at + MIN_INTERVAL);
-        if !is_due || shown.kind != RecordKind::Value {
+    /// Returns the request that is due, if any.
+    pub(super) fn next(&mut self, shown: ShownRecord, figure: QueriesFigure, now: Instant) -> Option<WatchRequest> {
+        if shown.kind != RecordKind::Value {
             return None;
         }
-        Some(self.last.insert((shown, now)).0.key.clone())
+        let key = shown.key.clone();
+        let request = match &self.last {
+            Some((last, at)) if *last == shown => {
+                let is_due = figure == QueriesFigure::Chart && now >= *at + WATCH_RENEWAL_INTERVAL;
+                is_due.then_some(WatchRequest::Renew(key))?
+            }
+            Some((_, at)) if now < *at + MIN_INTERVAL => return None,
+            _ => WatchRequest::Start(key),
+        };
+        self.last = Some((shown, now));
+        Some(request)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use kadscope_engine::{dht::Key, testing::at_secs};
+
+    use super::*;
+
+    #[test]
+    fn only_the_chart_renews_a_watch() {
+        let key = Key::new("color");
+        let began = Instant::now();
+        let mut requests = WatchRequests::default();
+        let mut next = |query_at: u64, figure: QueriesFigure, seconds: u64| {
+            let shown = ShownRecord { kind: RecordKind::Value, key: key.clone(), since: at_secs(query_at) };
+            requests.next(shown, figure, began + Duration::from_secs(seconds))
+        };
+
+        assert_eq!(next(0, QueriesFigure::Lookup, 0), Some(WatchRequest::Start(key.clone())));
+        assert_eq!(next(0, QueriesFigure::Chart, 29), None);
+        assert_eq!(next(0, QueriesFigure::Lookup, 30), None);
+        assert_eq!(next(0, QueriesFigure::Chart, 31), Some(WatchRequest::Renew(key.clone())));
+        assert_eq!(next(0, QueriesFigure::Chart, 32), None);
+        assert_eq!(next(40, QueriesFigure::Chart, 40), Some(WatchRequest::Start(key.clone())));
     }
 }

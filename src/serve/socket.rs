@@ -13,7 +13,7 @@ use tokio::sync::mpsc;
 
 use crate::stderr;
 use kadscope_engine::{
-    dht::Key,
+    command::WatchRequest,
     encoding::{LineError, Lines},
     remote::parse_watch_request,
     session::{Hub, ViewerHandle},
@@ -33,7 +33,7 @@ pub(super) enum ViewerEvent {
         connection: ViewerHandle,
     },
     /// A viewer shows the value of this key.
-    Watch(Key),
+    Watch(WatchRequest),
     /// A line has arrived that is not text, or is too long.
     Unreadable {
         reason: String,
@@ -127,7 +127,7 @@ fn read_commands(connection: &ViewerStream, handle: ViewerHandle, events: &mpsc:
                     ViewerEvent::Connected(id)
                 }
                 "" => match parse_watch_request(line.trim_end_matches(['\r', '\n'])).filter(|_| viewer.is_some()) {
-                    Some(key) => ViewerEvent::Watch(key),
+                    Some(request) => ViewerEvent::Watch(request),
                     None => continue,
                 },
                 line => ViewerEvent::Command { line: line.to_owned(), viewer: viewer.clone(), connection: handle },

@@ -12,8 +12,12 @@ pub const GREETING_DELAY: Duration = Duration::from_secs(3);
 /// Up to this many servers, a screen can show each of them, and a node can keep asking all.
 pub const MAX_SMALL_NETWORK: usize = 16;
 
-/// A peer's response to a watch stands for this long, unless the peer repeats it.
+/// How often a watch asks each peer, until it slows down.
+pub const WATCH_INTERVAL: Duration = Duration::from_secs(2);
+/// A peer's response to a watch stands for this long, unless the peer repeats it. A longer interval adds to it.
 pub const WATCH_TIMEOUT: Duration = Duration::from_secs(4);
+/// How often a screen that shows the chart says that it still needs its watch.
+pub const WATCH_RENEWAL_INTERVAL: Duration = Duration::from_secs(30);
 /// The range from which each node draws its interval between mDNS queries. Any response restarts the timers of all
 /// nodes, so with equal intervals and multicast that Wi-Fi delays, nearly all of them would query together.
 ///
@@ -37,3 +41,8 @@ pub const REPROVIDE_INTERVAL: Duration = Duration::from_hours(12);
 
 /// The size in bytes of the largest value that a node reports in full. It is kad's default limit on a message.
 pub const MAX_REPORTED_VALUE: usize = 16 * 1_024;
+
+/// Returns how long a response stands if the watch asks at this interval.
+pub fn watch_timeout(interval: Duration) -> Duration {
+    WATCH_TIMEOUT.saturating_add(interval.saturating_sub(WATCH_INTERVAL))
+}

@@ -7,9 +7,9 @@ use super::{
     hub::{Dispatch, InboxFull, Scheduling, ViewerHandle, busy_message},
 };
 use crate::{
-    command::{Command, NEEDS_DEMO_MESSAGE, SessionCommand},
+    command::{Command, NEEDS_DEMO_MESSAGE, SessionCommand, WatchRequest},
     demo,
-    dht::{Key, PeerId},
+    dht::PeerId,
     event::{CommandId, CommandReply, Event},
     node::{self, SubmittedCommand},
 };
@@ -80,9 +80,9 @@ impl CommandSender {
     }
 
     /// Asks a regular node to watch a key. If its inbox is full, the screen stays with what queries have seen.
-    pub fn watch_key(&self, key: Key) {
+    pub fn watch_key(&self, request: WatchRequest) {
         if let CommandTarget::Node(inbox) = &self.inbox {
-            let _ = inbox.try_send(node::NodeMessage::Watch(key));
+            let _ = inbox.try_send(node::NodeMessage::Watch(request));
         }
     }
 

@@ -14,6 +14,7 @@ use tracing::{debug, info};
 
 use super::{FollowUp, Queries, StoredValue, ipns, key_watch::KeyWatcher};
 use crate::{
+    command::WatchRequest,
     dht::{Failure, Key, Kind, Mode, PeerId, Phase, Position, QueryId, Rpc, RpcKind, Version, name::display_key},
     event::{Event, RecordKind, RecordName, Warning},
     node::{
@@ -273,9 +274,9 @@ impl Queries {
         self.take_upkeep_actions(ctx, None);
     }
 
-    pub(in crate::node) fn watch_key(&mut self, ctx: &mut Context, key: Key) {
+    pub(in crate::node) fn watch_key(&mut self, ctx: &mut Context, request: WatchRequest) {
         if let Some(runner) = &mut self.upkeep {
-            runner.key_watch.start(ctx, key, Instant::now());
+            runner.key_watch.on_request(ctx, request, Instant::now());
         }
     }
 

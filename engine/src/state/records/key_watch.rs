@@ -1,9 +1,12 @@
 //! What the nodes of a small network say that they hold under the watched key, and how that has changed.
 
-use std::collections::{BTreeMap, VecDeque};
+use std::{
+    collections::{BTreeMap, VecDeque},
+    time::Duration,
+};
 
 use crate::{
-    dht::{Digest, Key, PeerId, Stamp, Timestamp},
+    dht::{Digest, Key, PeerId, Stamp, Timestamp, WATCH_INTERVAL, watch_timeout},
     event::Event,
     state::push_bounded,
 };
@@ -16,6 +19,8 @@ const MAX_RESPONSES: usize = 64;
 #[derive(Clone, Debug, Default)]
 pub struct KeyWatch {
     key: Option<Key>,
+    /// How often the peers are asked, if that has changed since the start of the watch.
+    pub(in crate::state) interval: Option<Duration>,
     /// The response of each node that keeps responding, including this one, and since when it has been the same.
     responses: BTreeMap<PeerId, (Option<Stamp>, Timestamp)>,
     changes: VecDeque<CopyChange>,
@@ -68,14 +73,21 @@ impl KeyWatch {
         self.responses.iter().filter(move |_| is_watched).map(|(peer, (stamp, since))| (*peer, *stamp, *since))
     }
 
+    /// Returns the time by which each standing response has been repeated, or it would no longer stand.
+    pub(super) fn confirmed_at(&self, now: Timestamp) -> Timestamp {
+        now.before(watch_timeout(self.interval.unwrap_or(WATCH_INTERVAL)))
+    }
+
     /// Returns the events that continue the watch in a snapshot.
     pub(crate) fn to_events(&self) -> impl Iterator<Item = Event> {
         let responses = self.responses.iter().map(|(&peer, &(stamp, _))| Event::WatchResponse { peer, stamp });
-        self.key.clone().map(|key| Event::WatchStarted { key }).into_iter().chain(responses)
+        let pace = self.interval.map(|interval| Event::WatchPaced { interval });
+        self.key.clone().map(|key| Event::WatchStarted { key }).into_iter().chain(pace).chain(responses)
     }
 
     pub(in crate::state) fn set_key(&mut self, key: Option<Key>) {
         self.key = key;
+        self.interval = None;
         self.responses.clear();
     }
 

@@ -104,6 +104,7 @@ fn delivery_events() -> Vec<Event> {
     for holds in [Some(digest), None] {
         events.push(Event::ValueDelivered(Receipt { key: key(), peer: peer(2), digest, holds }.into()));
     }
+    events.push(Event::WatchPaced { interval: Duration::from_secs(30) });
     events
 }
 

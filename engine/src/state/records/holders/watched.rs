@@ -5,7 +5,7 @@ use super::{
     sightings::{Fingerprint, RecordLog, Sighting},
 };
 use crate::{
-    dht::{Digest, Key, PeerId, Stamp, Timestamp, WATCH_TIMEOUT},
+    dht::{Digest, Key, PeerId, Stamp, Timestamp},
     event::RecordKind,
     state::{Peer, State},
 };
@@ -64,8 +64,7 @@ impl State {
         log.found.take_if(|found| own == Some(found.digest));
 
         for (peer, stamp, since) in self.key_watch.responses(key).filter(|(peer, ..)| *peer != self.session.peer) {
-            // The peer has repeated its response by this time, or that would no longer stand.
-            let at = since.max(now.before(WATCH_TIMEOUT));
+            let at = since.max(self.key_watch.confirmed_at(now));
             // That a query has not heard from the peer is no evidence, unless the peer has fallen silent.
             let is_unchecked = log.peers.get(&peer).is_some_and(|seen| seen.holding() == Holding::Unchecked);
             if is_unchecked && !self.peers.get(&peer).is_some_and(Peer::is_silent) {

@@ -10,7 +10,7 @@ use std::{
 };
 
 use kadscope_engine::{
-    command::SessionCommand,
+    command::{SessionCommand, WatchRequest},
     demo::{self, ChosenIds},
     dht::{Key, Multiaddr, PeerId, Timestamp},
     event::{CommandReply, RecordKind, verdict::OutcomeCode},
@@ -257,7 +257,9 @@ impl Network {
     pub(super) fn start_watches(&self) {
         for member in self.members.values().filter(|_| self.has_watches) {
             let World { ui, state, .. } = member.live();
-            ui.shown_record(&state).into_iter().for_each(|shown| member.session.commands.watch_key(shown.key));
+            ui.shown_record(&state)
+                .into_iter()
+                .for_each(|shown| member.session.commands.watch_key(WatchRequest::Start(shown.key)));
         }
     }
 
@@ -345,7 +347,7 @@ impl Member {
     }
 
     pub(super) fn watch(&self, key: &str) {
-        self.session.commands.watch_key(Key::new(key));
+        self.session.commands.watch_key(WatchRequest::Start(Key::new(key)));
     }
 
     /// Counts the recorded events whose names begin with `prefix`.
