@@ -4,7 +4,7 @@ use std::{sync::Arc, time::Duration};
 
 use super::{Entry, EntryKind, Log, QueryRef};
 use crate::{
-    dht::{Digest, Failure, Key, PeerId, Phase, QueryId, Reply, Rpc, RpcKind, Timestamp},
+    dht::{Digest, Failure, PeerId, Phase, QueryId, Reply, Rpc, RpcKind, Timestamp},
     event::{Receipt, RecordKind, StoreCheck},
     state::{
         Lookup, Query, State,
@@ -93,11 +93,26 @@ impl Request {
         matches!(self.response, Response::Awaited | Response::Unknown)
     }
 
-    /// Sets the response, unless a more exact report has come first.
-    fn complete(&mut self, response: Response) {
-        if self.is_open() {
+    /// Handles a phase after the dial. `response` is what it says about the result.
+    fn advance(&mut self, rpc: &Rpc, response: Response, now: Timestamp) {
+        self.is_cut_off |= rpc.late && self.awaits_lookup_response();
+        match rpc.phase {
+            Phase::Asked { .. } => self.sent_at = now,
+            Phase::Answered { .. } | Phase::Failed { .. } => self.time = Some(now.since(self.sent_at)),
+            Phase::Dialing | Phase::NotSent => {}
+        }
+        self.is_sent |= matches!(rpc.phase, Phase::Asked { .. } | Phase::Answered { .. });
+
+        // The text of a value, and the reply to its version, can be reported before the response.
+        let knows_more =
+            matches!(self.response, Response::Value(_) | Response::Stored | Response::KeptOther | Response::Discarded);
+        if !knows_more && response != Response::Awaited {
             self.response = response;
         }
+    }
+
+    fn awaits_lookup_response(&self) -> bool {
+        matches!(self.stage, Stage::Hop(_)) && self.response == Response::Awaited
     }
 }
 
@@ -147,6 +162,14 @@ impl Log {
         self.entries.retain(|entry| entry.query() != query);
     }
 
+    fn forget_request(&mut self, id: QueryId, peer: PeerId) {
+        let query = self.reference(id);
+        self.entries.retain(|entry| match &entry.kind {
+            EntryKind::Request(request) => request.query != query || request.to != peer,
+            _ => true,
+        });
+    }
+
     pub(in crate::state) fn on_slow(&mut self, id: QueryId, peer: PeerId) {
         if let Some(request) = self.requests_mut(id, |request| request.to == peer).next() {
             request.is_slow = true;
@@ -161,7 +184,7 @@ impl Log {
             _ if rpc.late => return,
             _ => Stage::Hop(known.map_or(1, |peer| peer.depth.saturating_add(1))),
         };
-        if stage == Stage::Store && query.store_requests == 1 {
+        if stage == Stage::Store {
             self.end_lookup(query, now);
         }
         let request = Request::new(self.reference(query.id), rpc.peer, rpc.kind, stage, now);
@@ -170,9 +193,7 @@ impl Log {
 
     /// Ends the requests that a lookup no longer waits for.
     fn end_lookup(&mut self, query: &Query, now: Timestamp) {
-        let is_awaited =
-            |request: &Request| matches!(request.stage, Stage::Hop(_)) && request.response == Response::Awaited;
-        for request in self.requests_mut(query.id, is_awaited) {
+        for request in self.requests_mut(query.id, Request::awaits_lookup_response) {
             let is_silent = |lookup: &Lookup| lookup.peer(&request.to).is_some_and(|peer| lookup.is_silent(peer, now));
             if find_lookup(query, &request.to).is_some_and(is_silent) {
                 request.response = Response::Failed(Failure::TimedOut);
@@ -226,34 +247,13 @@ impl State {
             Phase::Answered { closer, .. } => self.describe_response(query, rpc, closer),
             // kad counts a provider without an address as a queried peer, but the query does not.
             Phase::Failed { failure: Failure::NoAddress } if find_lookup(query, &rpc.peer).is_none() => {
-                let reference = self.log.reference(query.id);
-                return self.log.entries.retain(|entry| {
-                    !matches!(&entry.kind, EntryKind::Request(request) if request.query == reference && request.to == rpc.peer)
-                });
+                return self.log.forget_request(query.id, rpc.peer);
             }
             Phase::Failed { failure } => Response::Failed(failure.clone()),
             Phase::NotSent => Response::NotSent,
         };
-        let Some(request) = self.log.request_mut(query.id, rpc.peer, rpc.kind) else { return };
-        match rpc.phase {
-            Phase::Asked { .. } => {
-                request.is_sent = true;
-                request.sent_at = now;
-            }
-            Phase::Answered { .. } => {
-                request.is_sent = true;
-                request.time = Some(now.since(request.sent_at));
-            }
-            Phase::Failed { .. } => request.time = Some(now.since(request.sent_at)),
-            Phase::Dialing | Phase::NotSent => {}
-        }
-        let is_late_response =
-            matches!(rpc.phase, Phase::Answered { .. }) && request.response == Response::Failed(Failure::TimedOut);
-        let has_undone_announcement = request.response == Response::Announced;
-        if is_late_response || has_undone_announcement {
-            request.response = response;
-        } else if response != Response::Awaited {
-            request.complete(response);
+        if let Some(request) = self.log.request_mut(query.id, rpc.peer, rpc.kind) {
+            request.advance(rpc, response, now);
         }
     }
 
@@ -345,7 +345,8 @@ impl State {
             }
         }
 
-        let (key, started): (Key, Timestamp) = (query.key.clone(), query.started);
+        let key = query.key.clone();
+        let started = query.started;
         for (peer, digest) in copies {
             self.tell_copy(peer, &key, digest, started);
         }
