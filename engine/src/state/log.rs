@@ -8,6 +8,8 @@ mod demo;
 mod groups;
 mod received;
 mod sent;
+#[cfg(test)]
+mod tests;
 mod turnover;
 
 pub use copies::{CopyChange, CopyChangeKind};
