@@ -25,7 +25,7 @@ pub struct Request {
     pub is_slow: bool,
     /// Whether the request had no result when its lookup ended. A late one is still logged.
     pub is_cut_off: bool,
-    /// The time from sending to the response, or from the start to the failure.
+    /// The time until the result, or else until the end of the lookup. It includes a dial only if that was all.
     pub time: Option<Duration>,
     pub response: Response,
     /// When the request was sent, or else when its dial began.
@@ -98,8 +98,8 @@ impl Request {
         self.is_cut_off |= rpc.late && self.awaits_lookup_response();
         match rpc.phase {
             Phase::Asked { .. } => self.sent_at = now,
-            Phase::Answered { .. } | Phase::Failed { .. } => self.time = Some(now.since(self.sent_at)),
-            Phase::Dialing | Phase::NotSent => {}
+            Phase::Answered { .. } | Phase::Failed { .. } | Phase::NotSent => self.time = Some(now.since(self.sent_at)),
+            Phase::Dialing => {}
         }
         self.is_sent |= matches!(rpc.phase, Phase::Asked { .. } | Phase::Answered { .. });
 
@@ -194,6 +194,7 @@ impl Log {
     /// Ends the requests that a lookup no longer waits for.
     fn end_lookup(&mut self, query: &Query, now: Timestamp) {
         for request in self.requests_mut(query.id, Request::awaits_lookup_response) {
+            request.time = Some(now.since(request.sent_at));
             let is_silent = |lookup: &Lookup| lookup.peer(&request.to).is_some_and(|peer| lookup.is_silent(peer, now));
             if find_lookup(query, &request.to).is_some_and(is_silent) {
                 request.response = Response::Failed(Failure::TimedOut);
