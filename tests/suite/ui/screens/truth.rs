@@ -7,6 +7,7 @@
 //! | `join NAME`, `quit NAME`, `crash NAME` | starts or ends a regular node, which keeps its ID if it joins again |
 //! | `visit NAME: COMMAND` | starts a node, runs the command and quits, while no time passes on the screens |
 //! | `await KEY` | waits until every node holds a value, and its publisher knows that |
+//! | `race KEY` | lets all nodes put their names under the key at once |
 //! | `expire` | waits until all copies have expired |
 //! | `later` | lets eight minutes pass on the screens, so that a viewer depends on the history |
 
@@ -17,6 +18,7 @@ mod evidence;
 mod first_steps;
 mod late;
 mod leaves;
+mod log;
 mod network;
 mod numbers;
 mod peers;

@@ -25,7 +25,7 @@ use serde_json::Value;
 
 use super::{
     super::*,
-    leaves,
+    leaves, log,
     network::{Member, Network, RETRY_INTERVAL, Truth},
     rows,
 };
@@ -320,6 +320,7 @@ async fn compare_with_nodes(network: &mut Network) -> Comparison {
         let replay = member.replayed().ok_or("the recording is empty")?;
         compare_listings(&format!("the replay of {name}"), &replay, &live)?;
         compare("the replay's queries", &list(&replay, &Listing::Queries), &list(&live, &Listing::Queries))?;
+        log::compare(&live, &replay, &truth, network).map_err(|error| format!("the log of {name}: {error}"))?;
         if network.has_watches {
             leaves::compare(&live, &replay, &truth).map_err(|error| format!("{name}: {error}"))?;
         }

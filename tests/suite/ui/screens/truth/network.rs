@@ -9,6 +9,7 @@ use std::{
     time::{Duration, Instant},
 };
 
+use futures::future::join_all;
 use kadscope_engine::{
     command::{SessionCommand, WatchRequest},
     demo::{self, ChosenIds},
@@ -19,9 +20,14 @@ use kadscope_engine::{
     recording::Player,
     replay::ReplayModel,
     session::{self, CommandTarget, Progress, Session},
-    state::{Peer, State, demo::LifecycleState, parse_command},
+    state::{
+        Peer, State,
+        demo::{LifecycleState, NodeRole},
+        parse_command,
+    },
 };
 use libp2p::identity::Keypair;
+use serde_json::Value;
 use tempfile::TempDir;
 use tokio::{sync::oneshot, time::sleep};
 
@@ -91,6 +97,7 @@ pub(super) struct Network {
     identities: BTreeMap<String, Keypair>,
     clock: Arc<Mutex<Clock>>,
     steps: Vec<String>,
+    race_count: usize,
     dir: TempDir,
 }
 
@@ -105,6 +112,7 @@ impl Network {
             identities: BTreeMap::new(),
             clock: Arc::new(Mutex::new(Clock { elapsed: Duration::ZERO, read_at: Instant::now(), is_stopped: false })),
             steps: Vec::new(),
+            race_count: 0,
             dir: temp_dir(),
         };
         if matches!(setup, Setup::Demo | Setup::DemoWithIds | Setup::DemoWithGuests) {
@@ -200,6 +208,7 @@ impl Network {
                 member.session.task.abort();
             }
             ("await", key) => self.await_value(&Key::new(key)).await,
+            ("race", key) => self.race(key).await,
             ("expire", _) => self.await_expiry().await,
             ("later", _) => self.skip_minutes(8),
             (name, line) => return Some(self.run(name.trim_end_matches(':'), line).await),
@@ -220,6 +229,23 @@ impl Network {
             self.silent_losers.insert(member.peer());
         }
         Outcome { member: name.to_owned(), code: member.run(line.clone()).await, line }
+    }
+
+    async fn race(&mut self, key: &str) {
+        self.race_count += 1;
+        let puts =
+            self.members.iter_mut().map(|(name, member)| member.run(format!("put {key} {name}{}", self.race_count)));
+        join_all(puts).await;
+    }
+
+    /// Returns the events in which a regular node has reported a value in its store, in all of its runs.
+    pub(super) fn stored_values(&self, node: &PeerId) -> Vec<Value> {
+        let prefix = format!("{}-", self.names[node]);
+        let files = fs::read_dir(self.dir.path()).expect("failed to list the recordings").flatten();
+        let recordings = files.filter(|file| file.file_name().to_string_lossy().starts_with(&prefix));
+        let text: String = recordings.map(|file| fs::read_to_string(file.path()).unwrap_or_default()).collect();
+        let lines = text.lines().filter(|line| line.contains(r#""event":"record_stored""#));
+        lines.filter_map(|line| serde_json::from_str(line).ok()).collect()
     }
 
     async fn await_value(&self, key: &Key) {
@@ -336,7 +362,8 @@ impl Member {
         }
 
         let mut states = Vec::new();
-        for (_, node) in live.demo.running_nodes() {
+        // A sybil has no store to inspect.
+        for (_, node) in live.demo.running_nodes().filter(|(_, node)| node.role != NodeRole::Sybil) {
             self.session.commands.inspect(Some(node.peer));
             let is_inspected = |state: &Arc<State>| state.session.peer == node.peer;
             let inspected = self.session.demo.wait_for(|demo| demo.inspected_state.as_ref().is_some_and(is_inspected));
