@@ -15,7 +15,7 @@ mod pasted;
 mod spec;
 mod table;
 mod variable;
-mod watch;
+mod watch_request;
 mod words;
 
 pub use complete::{Candidate, CandidateKind, Completion, CompletionSources, complete};
@@ -35,7 +35,7 @@ pub use spec::{
 pub(crate) use table::NO_LISTING;
 pub use table::{COMMANDS, NEEDS_DEMO_MESSAGE, command_for_line, commands_mentioning, effect_of, needs_demo};
 pub use variable::ScriptVariable;
-pub use watch::WatchRequest;
+pub use watch_request::WatchRequest;
 
 use std::{fmt, path::PathBuf, time::Duration};
 
