@@ -4,7 +4,7 @@ use crate::view::{
     Scene,
     widgets::page_writer::{Answer, PageWriter},
 };
-use kadscope_engine::dht::{AddressScope, name::format_short_address};
+use kadscope_engine::dht::{AddressScope, MAX_K, name::format_short_address};
 
 pub(super) fn write(page: &mut PageWriter, scene: &Scene) {
     let state = scene.state;
@@ -27,8 +27,11 @@ pub(super) fn write(page: &mut PageWriter, scene: &Scene) {
                 Some(AddressScope::Machine) => "another kadscope on this machine",
                 _ => "another kadscope",
             };
+            let k = state.session.k;
+            let needs_k = k != MAX_K && scope != Some(AddressScope::Process);
+            let option = if needs_k { format!(" Start it with --k {k}.") } else { String::new() };
             page.answer(&Answer::new(format!("dial {short_address}"), ""));
-            page.paragraph(&format!("To connect to this node, type that into {place}.{limit}{hint}"));
+            page.paragraph(&format!("To connect to this node, type that into {place}.{option}{limit}{hint}"));
         } else {
             let place = if scope == Some(AddressScope::Machine) { "in another terminal" } else { "on another machine" };
             // A shell would take the brackets around an IPv6 address for a pattern.

@@ -14,6 +14,19 @@ fn type_text(world: &mut World, text: &str) {
 }
 
 #[test]
+fn id_page_passes_on_the_k_of_this_node() {
+    for (mdns, expected) in [(false, "kadscope --peer 192.168.1.7:4001 --k 2"), (true, "Start it with --k 2")] {
+        let mut world = World::real(mdns);
+        world.apply(0.1, NodeEvent::Listening { address: multiaddr("/ip4/192.168.1.7/tcp/4001") });
+        let mut world = world.with_typed("id").after(Action::Submit);
+        assert_hides(&world.screen(160, 36), "--k");
+
+        world.state.session.k = 2;
+        assert_shows(&world.screen(160, 36), expected);
+    }
+}
+
+#[test]
 fn first_screen_of_help_has_commands_and_keys() {
     let demo = demo_network(40).after(Action::Help);
     let screen = demo.screen(120, 36);

@@ -4,8 +4,8 @@ use std::collections::BTreeSet;
 
 use crate::{
     dht::{
-        AddressScope, ChangeCause, Failure, LAN_PROTOCOL, Multiaddr, PHASE_TIMEOUT, PROTOCOL, TOTAL_TIMEOUT, Timestamp,
-        sanitize_message,
+        AddressScope, ChangeCause, Failure, LAN_PROTOCOL, MAX_K, Multiaddr, PHASE_TIMEOUT, PROTOCOL, TOTAL_TIMEOUT,
+        Timestamp, sanitize_message,
     },
     event::{CLOSED_HANDSHAKE_HINT, MdnsOffReason, Warning},
     format::{format_peer_count, inflect, lowercase_first},
@@ -154,6 +154,9 @@ impl State {
         }
         if self.swarm_key_fingerprint.is_some() {
             words.push("--swarm-key FILE".to_owned());
+        }
+        if self.session.k != MAX_K {
+            words.push(format!("--k {}", self.session.k));
         }
         words.join(" ")
     }
