@@ -1,5 +1,7 @@
 //! The `expect` command, which lets a script make assertions about the previous result.
 
+use std::ops::RangeInclusive;
+
 use kadscope_engine::{
     command::{Command, Expectation, NodeCommand},
     dht::{Kind, SignedValue, describe_record_value},
@@ -10,6 +12,10 @@ use kadscope_engine::{
 
 /// A longer word is probably an ID or a hash, of which people type only a part.
 const MAX_WORD_CHARS: usize = 20;
+/// The digits that follow a thousands separator. Before any other number of digits, a comma separates two numbers.
+const DIGITS_PER_GROUP: usize = 3;
+/// The accents that follow their letter as separate characters, as they do in the file names of macOS.
+const COMBINING_ACCENTS: RangeInclusive<char> = '\u{300}'..='\u{36f}';
 
 /// The result of a command, as `expect` sees it.
 pub(crate) struct CheckedResult {
@@ -114,15 +120,17 @@ pub(crate) fn check(
 }
 
 fn is_decimal_number(text: &str) -> bool {
-    let digits = text.strip_prefix(['-', '+']).unwrap_or(text).replacen('.', "", 1);
-    !digits.is_empty() && digits.bytes().all(|byte| byte.is_ascii_digit())
+    let unsigned = text.strip_prefix(['-', '+']).unwrap_or(text);
+    let digits = unsigned.replacen('.', "", 1).replace(',', "");
+    let has_only_thousands_separators =
+        unsigned.match_indices(',').all(|(offset, _)| Cut::new(unsigned, offset).splits_number());
+    !digits.is_empty() && digits.bytes().all(|byte| byte.is_ascii_digit()) && has_only_thousands_separators
 }
 
 /// Returns whether `text` occurs without starting inside a word, or starting or ending inside a number. It may end
 /// inside a word, so that `20 peer` matches `20 peers`.
 fn has_match(output: &str, text: &str) -> bool {
-    let output = output.as_bytes();
-    let mut starts = (0..=output.len()).filter(|start| output[*start..].starts_with(text.as_bytes()));
+    let mut starts = (0..=output.len()).filter(|start| output.get(*start..).is_some_and(|rest| rest.starts_with(text)));
     starts.any(|start| {
         let [start, end] = [start, start + text.len()].map(|offset| Cut::new(output, offset));
         let is_whole_start = !start.splits_word() && !start.splits_number();
@@ -130,42 +138,45 @@ fn has_match(output: &str, text: &str) -> bool {
     })
 }
 
-/// A position between two bytes of a text.
+/// A position between two characters of a text.
 struct Cut<'a> {
-    before: &'a [u8],
-    after: &'a [u8],
+    before: &'a str,
+    after: &'a str,
 }
 
 impl<'a> Cut<'a> {
-    fn new(text: &'a [u8], offset: usize) -> Self {
+    fn new(text: &'a str, offset: usize) -> Self {
         let (before, after) = text.split_at(offset);
         Self { before, after }
     }
 
     fn splits_word(&self) -> bool {
-        self.before.last().is_some_and(is_word_byte) && self.after.first().is_some_and(is_word_byte)
+        self.before.ends_with(is_word_char) && self.after.starts_with(is_word_char)
     }
 
     fn splits_long_word(&self) -> bool {
-        let before = self.before.iter().rev().take(MAX_WORD_CHARS).take_while(|byte| is_word_byte(byte));
-        let after = self.after.iter().take(MAX_WORD_CHARS).take_while(|byte| is_word_byte(byte));
+        let before = self.before.chars().rev().take(MAX_WORD_CHARS).take_while(|c| is_word_char(*c));
+        let after = self.after.chars().take(MAX_WORD_CHARS).take_while(|c| is_word_char(*c));
         self.splits_word() && before.count() + after.count() > MAX_WORD_CHARS
     }
 
     fn splits_number(&self) -> bool {
-        match (self.before, self.after) {
+        match (self.before.as_bytes(), self.after.as_bytes()) {
             ([.., b'0'..=b'9'] | [.., b'0'..=b'9', b'.'], [b'0'..=b'9', ..])
             | ([.., b'0'..=b'9'], [b'.', b'0'..=b'9', ..]) => true,
+            ([.., b'0'..=b'9'], [b',', group @ ..]) | ([.., b'0'..=b'9', b','], group) => {
+                group.iter().take_while(|byte| byte.is_ascii_digit()).count() == DIGITS_PER_GROUP
+            }
             // After a word, as in `room-5`, this is a hyphen or a period.
-            ([rest @ .., b'-' | b'+' | b'.'], [b'0'..=b'9', ..]) => !rest.last().is_some_and(is_word_byte),
+            ([rest @ .., b'-' | b'+' | b'.'], [b'0'..=b'9', ..]) => !self.before[..rest.len()].ends_with(is_word_char),
             _ => false,
         }
     }
 }
 
-#[expect(clippy::trivially_copy_pass_by_ref, reason = "slices yield references")]
-fn is_word_byte(byte: &u8) -> bool {
-    byte.is_ascii_alphanumeric() || *byte == b'_'
+/// Letters without case do not count, because many of their scripts, such as Chinese, have no spaces between words.
+fn is_word_char(c: char) -> bool {
+    c.is_lowercase() || c.is_uppercase() || c.is_ascii_digit() || c == '_' || COMBINING_ACCENTS.contains(&c)
 }
 
 #[cfg(test)]
@@ -187,10 +198,34 @@ mod tests {
             ("1.5", "5", false),
             ("it is 1.", "1", true),
             ("你好世界", "世界", true),
+            ("你好world", "world", true),
+            ("user:alice", "alice", true),
+            ("неверно", "верно", false),
+            ("это верно", "верно", true),
+            ("über", "ber", false),
+            ("u\u{308}ber", "ber", false),
+            ("ΑΛΦΑ", "ΦΑ", false),
+            ("зал-5", "5", true),
+            ("1,500", "500", false),
+            ("1,500", "1", false),
+            ("1,500", "1,500", true),
+            ("2,001,500", "001,500", false),
+            ("1,50", "50", true),
+            ("1,5000", "5000", true),
+            ("1, 500", "500", true),
+            ("a,500", "500", true),
             ("12D3KooWKSjQwXJfnhxsjEbKLmbnxnL6qPZzNezfncM9nMstmPS7", "stmPS7", true),
             ("12D3KooWKSjQwXJfnhxsjEbKLmbnxnL6qPZzNezfncM9nMstmPS7", "1", true),
         ] {
             assert_eq!(has_match(output, text), is_match, "{text} in {output}");
         }
+    }
+
+    #[test]
+    fn count_with_a_separator_does_not_pass_for_the_value() {
+        let expected = Expectation::Text("1,500".to_owned());
+        let output = "get a: b (found here). Live copies: this node and 1,500 other nodes";
+        let error = check(&expected, Some(OutcomeCode::Ok), output, Some("b")).expect_err("the value differs");
+        assert!(error.ends_with("a number must be in the value"), "{error}");
     }
 }
