@@ -133,7 +133,9 @@ fn format_record(record: &RecordEntry, state: &State, demo: &DemoNetwork, now: T
         Some(remaining) => format!("expires in {}", format_long_duration(remaining.as_secs())),
     };
     let value = record.value.as_deref().map_or_default(|value| format!(", value {}", preview_value(value)));
-    format!("{title}: {origin}, {expiry}{value}")
+    let cid =
+        provider.and_then(|_| state.format_cid(&record.identity.key)).map_or_default(|cid| format!(", CID {cid}"));
+    format!("{title}: {origin}, {expiry}{value}{cid}")
 }
 
 /// Lists the peers that the node knows, with connected peers first.

@@ -25,6 +25,8 @@ pub type Cid = CidGeneric<128>;
 
 /// The multicodec of a CID that is a peer ID.
 const LIBP2P_KEY_CODEC: u64 = 0x72;
+/// The multicodec of a CID whose content is plain bytes.
+const RAW_CODEC: u64 = 0x55;
 /// The multicodec of sha2-256.
 const SHA2_256_CODE: u64 = 0x12;
 /// The multicodec of the identity hash, whose digest is the content itself.
@@ -191,6 +193,16 @@ pub fn resembles_name(word: &str) -> bool {
 /// Returns whether `bytes` is exactly one binary CID. Every sha2-256 multihash is a valid version 0 CID.
 pub fn is_binary_cid(bytes: &[u8]) -> bool {
     Cid::try_from(bytes).is_ok_and(|cid| cid.to_bytes() == bytes)
+}
+
+/// Returns whether `bytes` is exactly one multihash, of any hash function.
+pub fn is_multihash(bytes: &[u8]) -> bool {
+    Multihash::<128>::from_bytes(bytes).is_ok()
+}
+
+/// Returns a CID for a key that is the hash of some content. The key lacks the codec, so the CID says `raw`.
+pub fn raw_cid(key: &Key) -> Option<Cid> {
+    ContentHash::from_bytes(key.bytes()).map(|ContentHash(hash)| Cid::new_v1(RAW_CODEC, hash))
 }
 
 fn strip_ipfs_prefix(word: &str) -> Option<&str> {

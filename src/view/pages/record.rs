@@ -111,7 +111,10 @@ fn write_queries(page: &mut PageWriter, scene: &Scene, record: &RecordEntry) {
 }
 
 fn write_details(page: &mut PageWriter, scene: &Scene, record: &RecordEntry) {
-    page.field("key", &scene.state.whole_key(&record.identity.key));
+    let key = scene.state.whole_key(&record.identity.key);
+    let cid = record.identity.provider().and_then(|_| scene.state.format_cid(&record.identity.key));
+    page.field("key", &key);
+    page.optional_field("CID", cid.filter(|cid| *cid != key));
     page.field("position", &hex(record.identity.key.position().bytes()));
     if let Some(provider) = record.identity.provider() {
         page.field("provider", &names::full(scene, &provider));

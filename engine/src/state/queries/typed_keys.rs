@@ -5,7 +5,13 @@ use std::collections::VecDeque;
 use super::query::MAX_TARGET_CHARS;
 use crate::{
     command::{Command, Context, NodeCommand, TypedKey, format_key, parse, parse_key, typed_key},
-    dht::{Key, id_space::IdSpace, is_plain, name::display_key_among, truncate_chars},
+    dht::{
+        Key,
+        id_space::IdSpace,
+        is_plain,
+        name::{display_key_among, raw_cid},
+        truncate_chars,
+    },
     event::RecordKind,
     format::Message,
     state::{Query, State, push_bounded},
@@ -93,6 +99,14 @@ impl State {
         match self.typed_keys.get(key) {
             Some(TypedKey::Cid(cid)) => cid.clone(),
             Some(TypedKey::Hashed(_)) | None => display_key_among(key, self.chosen_ids()),
+        }
+    }
+
+    /// Formats the CID of a provider record's key, if the key is the hash of some content.
+    pub fn format_cid(&self, key: &Key) -> Option<String> {
+        match self.typed_keys.get(key) {
+            Some(TypedKey::Cid(cid)) => Some(cid.clone()),
+            Some(TypedKey::Hashed(_)) | None => raw_cid(key).map(|cid| format!("{cid} (codec unknown, shown as raw)")),
         }
     }
 

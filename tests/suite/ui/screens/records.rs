@@ -2,8 +2,9 @@
 
 use std::time::Duration;
 
+use kadscope::report::{self, SessionView};
 use kadscope_engine::{
-    command::ChangeFilter,
+    command::{ChangeFilter, Listing},
     dht::{ChangeCause, MAX_SHOWN, RecordOrigin, RemovalReason, StoredProvider, StoredRecord},
     state::records::RecordId,
 };
@@ -36,6 +37,20 @@ fn add_provider(world: &mut World, seconds: f64, content: &str, provider: u16) {
     let expires_in = from.map(|_| Duration::from_secs(120));
     let how = Some(RecordOrigin::from_sender(from.as_ref(), Some(&peer)));
     world.apply(seconds, NodeEvent::ProviderAdded(Box::new(StoredProvider { key, peer, expires_in, how, from })));
+}
+
+#[test]
+fn provider_record_has_a_cid_whose_codec_is_unknown() {
+    // This is the CID of an empty block, as `ipfs add --raw-leaves` prints it.
+    const CID: &str = "bafkreihdwdcefgh4dqkjv67uzcmw7ojee6xedzdetojuzjevtenxquvyku (codec unknown, shown as raw)";
+
+    let mut world = World::real(false);
+    add_provider(&mut world, 1.0, "", 5);
+    let view = SessionView { state: &world.state, demo: &world.demo, now: timestamp(2.0), history_start: None };
+    assert_shows(&report::list(&Listing::Records { node: None }, view).expect("the store is known"), CID);
+
+    let (record, _) = world.state.records.iter().next().expect("the record is stored");
+    assert_shows(&world.with_page(Page::Record(record)).screen(160, 48), CID);
 }
 
 /// Returns a node with records of its own and of other peers. One has expired, two were removed, and one was refused.
