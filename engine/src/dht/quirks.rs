@@ -1,6 +1,6 @@
 //! Known quirks of other DHT implementations, detected from the agent version that a peer reports.
 
-use super::name::is_binary_cid;
+use super::name::{is_binary_cid, is_multihash};
 
 /// Ends the agent version of the short-lived clients with which kadscope sends direct requests.
 pub(crate) const PROBE_AGENT_SUFFIX: &str = " (probe)";
@@ -8,8 +8,8 @@ pub(crate) const PROBE_AGENT_SUFFIX: &str = " (probe)";
 /// table even if that peer knows no other peers.
 const FIRST_KUBO_WITHOUT_PEER_CHECK: u32 = 30;
 
-/// The length in bytes of the longest key for which go-libp2p-kad-dht stores providers.
-const MAX_GO_PROVIDER_KEY_LEN: usize = 80;
+/// The length in bytes of the longest key for which go-libp2p-kad-dht and current js-libp2p store providers.
+const MAX_PROVIDER_KEY_LEN: usize = 80;
 
 /// The known quirks of a DHT implementation.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
@@ -18,11 +18,12 @@ pub struct AgentQuirks {
     /// The implementation asks a new peer for its closest peers, and does not add it to the routing table if it returns
     /// none. Kubo did this before 0.30.
     pub checks_new_peers: bool,
-    /// The implementation acknowledges a value even if its validator rejects it. js-libp2p (`@libp2p/kad-dht`) does
-    /// this.
+    /// The implementation acknowledges a value even if its validator rejects it. Older versions of js-libp2p
+    /// (`@libp2p/kad-dht`) do this.
     pub acknowledges_invalid_values: bool,
-    /// The implementation stores providers only for keys that are CIDs. js-libp2p does this.
-    pub requires_cid_keys: bool,
+    /// The implementation stores providers only for keys that it can decode. js-libp2p does this: it takes binary CIDs
+    /// before `@libp2p/kad-dht` 16.4.16, and short multihashes since. Its agent version does not show which applies.
+    pub decodes_provider_keys: bool,
     /// The implementation stores providers only for short keys. go-libp2p-kad-dht does this.
     pub limits_key_length: bool,
     /// The implementation ignores the TTL that is sent with a value and applies its own. Those in Go, JavaScript and
@@ -50,7 +51,7 @@ impl AgentQuirks {
         Self {
             checks_new_peers: is_old_kubo,
             acknowledges_invalid_values: is_js,
-            requires_cid_keys: is_js,
+            decodes_provider_keys: is_js,
             limits_key_length: is_go,
             ignores_ttl: is_go || is_js || is_python,
             joins_both_ipfs_dhts: is_kubo,
@@ -58,25 +59,35 @@ impl AgentQuirks {
         }
     }
 
-    /// Returns whether the implementation drops provider records because `key` is not a CID.
-    pub fn rejects_non_cid_key(self, key: &[u8]) -> bool {
-        self.requires_cid_keys && !is_binary_cid(key)
+    /// Returns whether the implementation drops provider records in all of its versions, because it cannot decode `key`.
+    pub fn cannot_decode_key(self, key: &[u8]) -> bool {
+        self.decodes_provider_keys && !is_binary_cid(key) && !is_short_multihash(key)
+    }
+
+    /// Returns whether only some versions of the implementation store providers for `key`.
+    pub fn decodes_key_in_some_versions(self, key: &[u8]) -> bool {
+        self.decodes_provider_keys && is_binary_cid(key) != is_short_multihash(key)
     }
 
     /// Returns whether the implementation drops provider records because `key` is too long.
     pub fn rejects_long_key(self, key: &[u8]) -> bool {
-        self.limits_key_length && key.len() > MAX_GO_PROVIDER_KEY_LEN
+        self.limits_key_length && key.len() > MAX_PROVIDER_KEY_LEN
     }
 
     /// Returns whether the implementation's API takes CIDs, so that applications announce multihashes. This is true of
     /// the Go and JavaScript stacks.
     pub fn provides_by_hash(self) -> bool {
-        self.requires_cid_keys || self.limits_key_length
+        self.decodes_provider_keys || self.limits_key_length
     }
 
+    /// Returns `false` only if every version of the implementation drops provider records for `key`.
     pub fn stores_providers_for(self, key: &[u8]) -> bool {
-        !self.rejects_non_cid_key(key) && !self.rejects_long_key(key)
+        !self.cannot_decode_key(key) && !self.rejects_long_key(key)
     }
+}
+
+fn is_short_multihash(key: &[u8]) -> bool {
+    key.len() <= MAX_PROVIDER_KEY_LEN && is_multihash(key)
 }
 
 /// Returns the minor version from an agent version of the form `kubo/0.MINOR…`.

@@ -325,9 +325,25 @@ async fn provide_warns_of_keys_that_js_ignores() {
     network.node.assert_succeeds("provide k", "told 4 peers…1 peer (js-libp2p) will ignore…use hash:TEXT").await;
     assert_not_contains(&network.node.run_ok("provide hash:k").await, "ignore");
 
-    let sha2_512 = format!("0x1340{}", "ab".repeat(64));
-    let (_, output) = network.node.run(&format!("provide {sha2_512}")).await;
-    assert!(output.contains("1 peer (js-libp2p) will ignore the announcement"), "{output}");
+    let long_multihash = format!("0x1e50{}", "ab".repeat(80));
+    network.node.assert_succeeds(&format!("provide {long_multihash}"), "1 peer (js-libp2p) will ignore").await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn provide_says_when_the_version_of_js_decides() {
+    let peer =
+        ScriptedPeer::start_with_agent("js-libp2p/3.6.2", |kind, _| ScriptedResponse::Bytes(encode_message(kind, &[])))
+            .await;
+    let id = peer.peer;
+    let mut node = NodeHarness::start_with_peers(&[peer]).await;
+    node.run_ok("closest a").await;
+    node.wait_for_state(|state| state.peers.get(&id).is_some_and(|peer| peer.agent.is_some())).await;
+
+    let digest = "ab".repeat(32);
+    node.assert_succeeds(&format!("provide 0x1e20{digest}"), "depends on the version…only since 16.4.16").await;
+    node.assert_succeeds(&format!("provide 0x01551220{digest}"), "depends on the version…only before 16.4.16").await;
+    assert_not_contains(&node.run_ok(&format!("provide 0x1220{digest}")).await, "version");
+    node.assert_fails("provide text", "will ignore the announcement").await;
 }
 
 #[tokio::test(flavor = "multi_thread")]

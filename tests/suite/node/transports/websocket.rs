@@ -294,4 +294,18 @@ mod slow {
         node.run_ok(&format!("table {peer}")).await;
         node.run_ok(&format!("ask {peer} greeting")).await;
     }
+
+    #[tokio::test(flavor = "multi_thread")]
+    #[ignore = "starts Node.js: cargo test -- --ignored slow::"]
+    async fn js_node_stores_providers_of_any_multihash() {
+        let Some((_js_node, address)) = spawn_js_node() else { return };
+        let mut node = NodeHarness::start().await;
+        node.run_ok(&format!("dial {address}")).await;
+        node.wait_for_table_size(1).await;
+
+        let blake3 = format!("0x1e20{}", "ab".repeat(32));
+        node.assert_succeeds(&format!("provide {blake3}"), "told 1 peer…only since 16.4.16").await;
+        // A direct request comes from another peer ID, so the response may list this node.
+        node.assert_succeeds(&format!("ask {address} {blake3}"), "1 provider").await;
+    }
 }

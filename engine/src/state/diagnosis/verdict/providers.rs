@@ -3,14 +3,14 @@
 use std::fmt::Write as _;
 
 use super::{
-    Explanation,
+    Explanation, append_sentence,
     failures::{FailureSummary, explain_no_response},
     no_peers::timeout_suffix,
     opening, success,
     values::{explain_not_found, explain_nothing_sent, unsent_suffix},
 };
 use crate::{
-    dht::{AgentQuirks, Kind},
+    dht::{AgentQuirks, Kind, name::is_binary_cid},
     event::{Verdict, verdict::OutcomeCode},
     format::{Message, format_peer_count, inflect, pluralize},
     state::{Query, State, queries::lookup::StoreStatus},
@@ -62,6 +62,7 @@ pub(super) fn provide_verdict(query: &Query, state: &State) -> Verdict {
         Some(advice) => text += Message::from(". ") + advice,
         None => text.push_str(&ignored_announcement_suffix(query, state)),
     }
+    append_sentence(&mut text, describe_version_dependence(query, state));
     text.push_str(&failures.cause_suffix());
     text.push_str(&timeout_suffix(query));
 
@@ -133,11 +134,8 @@ fn advise_on_external_address(query: &Query, state: &State) -> Option<Message> {
 /// Describes the peers that are known to ignore the announcement, which they do without reporting an error. The text is
 /// empty if there are none.
 fn ignored_announcement_suffix(query: &Query, state: &State) -> String {
-    let count_ignoring = |ignores_key: fn(AgentQuirks, &[u8]) -> bool| {
-        query.stored_at.iter().filter(|peer| ignores_key(state.peers.quirks(peer), query.key.bytes())).count()
-    };
-    let js_count = count_ignoring(AgentQuirks::rejects_non_cid_key);
-    let go_count = count_ignoring(AgentQuirks::rejects_long_key);
+    let js_count = count_recipients(query, state, AgentQuirks::cannot_decode_key);
+    let go_count = count_recipients(query, state, AgentQuirks::rejects_long_key);
     let total = js_count + go_count;
 
     if query.outcome.is_unused && total < query.stored_at.len() {
@@ -150,13 +148,32 @@ fn ignored_announcement_suffix(query: &Query, state: &State) -> String {
     let (implementations, problem) = match (js_count, go_count) {
         (0, 0) => return String::new(),
         (0, _) => ("go-libp2p", "longer than 80 bytes"),
-        (_, 0) => ("js-libp2p", "not a sha2-256 multihash"),
-        _ => ("js-libp2p and go-libp2p", "longer than 80 bytes and not a sha2-256 multihash"),
+        (_, 0) => ("js-libp2p", "not a multihash of up to 80 bytes"),
+        _ => ("js-libp2p and go-libp2p", "longer than 80 bytes"),
     };
     format!(
         ". {} ({implementations}) will ignore the announcement because the key is {problem}; use hash:TEXT instead",
         format_peer_count(total)
     )
+}
+
+/// Describes the peers that may or may not store the announcement, which their agent version does not show.
+fn describe_version_dependence(query: &Query, state: &State) -> Option<String> {
+    let count = count_recipients(query, state, AgentQuirks::decodes_key_in_some_versions);
+    if count == 0 || query.outcome.is_unused {
+        return None;
+    }
+    let peers = format_peer_count(count);
+    let versions = if is_binary_cid(query.key.bytes()) { "before" } else { "since" };
+    Some(format!(
+        "Whether {peers} (js-libp2p) will store the announcement depends on the version: kad-dht accepts such a key \
+         only {versions} 16.4.16"
+    ))
+}
+
+/// Counts the recipients of an announcement whose implementation has a quirk for its key.
+fn count_recipients(query: &Query, state: &State, has_quirk: fn(AgentQuirks, &[u8]) -> bool) -> usize {
+    query.stored_at.iter().filter(|peer| has_quirk(state.peers.quirks(peer), query.key.bytes())).count()
 }
 
 pub(super) fn providers_verdict(query: &Query, state: &State) -> Verdict {

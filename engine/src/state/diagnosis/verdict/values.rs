@@ -428,7 +428,8 @@ impl StoreResults {
         } else if self.kept_other_value > 0 && self.kept_other_value == self.falsely_acknowledged {
             ". The peers kept a different value, which another node may have put at the same time; run `get` to see it"
         } else if matches!(self.unacknowledged, CheckCounts { other_value: 1.., no_value: 0, unknown: 0, .. }) {
-            ". Some implementations, such as py-libp2p, never overwrite an existing value"
+            ". Some implementations keep an existing value: py-libp2p always, and js-libp2p if its selector ranks \
+             the new one lower"
         } else {
             ". Peers refuse a value if their store is full or they cannot validate the key (most accept only \
              /pk/… and /ipns/…)"

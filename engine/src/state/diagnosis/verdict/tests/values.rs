@@ -114,8 +114,8 @@ fn put_counts_acknowledgments_and_failures() {
         .fail(RpcKind::PutValue, 1..=20, STREAM_CLOSED)
         .finish_and_check((1..=20).map(|number| (number, StoreCheck::Different)))
         .assert_failure(
-            "put k: acknowledged by 0 of 20 peers, 20 hold a different value; kept here only. Some implementations, \
-             such as py-libp2p, never overwrite an existing value",
+            "put k: acknowledged by 0 of 20 peers, 20 hold a different value; kept here only. Some implementations \
+             keep an existing value: py-libp2p always, and js-libp2p if its selector ranks the new one lower",
         );
 
     let acknowledged_by_all = after_lookup().respond(RpcKind::PutValue, 1..=20).finish_and_check([
