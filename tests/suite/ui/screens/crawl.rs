@@ -224,6 +224,17 @@ fn map_does_not_count_another_value_as_a_copy() {
 }
 
 #[test]
+fn map_says_that_a_crawl_does_not_ask_for_values() {
+    let mut world = real_network();
+    world.start_query(5.0, 1, Kind::Get, "greeting");
+    world.finish_query(6.0, 1, 0, 0);
+    let world = crawled(world, 10.0, 50, false).with_nodes_view(NodesView::Map).with_pane(Pane::Nodes);
+    let map = world.draw(160, 48, &Theme::color());
+    assert_shows(&map.pane_text(Pane::Nodes), "is not known to be stored anywhere");
+    assert_shows(&map.pane_text(Pane::Nodes), "A crawl does not ask for values; `ask PEER KEY` does.");
+}
+
+#[test]
 fn census_counts_the_peers_without_estimating_them() {
     let screen = crawled_twice().with_page(Page::Census).screen(120, 40);
     assert_shows(&screen, "Since the crawl 1 min ago");

@@ -278,12 +278,23 @@ impl Copies<'_> {
 
     fn remarks(&self, closer_faults: &[Mark]) -> Vec<String> {
         let mut remarks: Vec<String> = self.describe_other_values().into_iter().collect();
+        remarks.extend(self.explain_crawl());
         remarks.extend(self.describe_newcomers());
         remarks.extend(describe_faults(closer_faults));
         if self.target.kind == RecordKind::Value && !self.scene.hides.holders && !self.is_storing {
             remarks.extend(self.describe_unchecked());
         }
         remarks
+    }
+
+    /// Says that a crawl has not looked for the record, if no peer is known to have it.
+    fn explain_crawl(&self) -> Option<String> {
+        let state = self.scene.state;
+        let is_unseen = !self.is_unread && !self.is_storing && self.holders().all(|peer| *peer == state.session.peer);
+        let records = if self.target.kind == RecordKind::Value { "values" } else { "providers" };
+        let advice = self.scene.command_hint("; `ask PEER KEY` does");
+        (is_unseen && state.crawls.latest.is_some() && !self.scene.knows_all_nodes())
+            .then(|| format!("A crawl does not ask for {records}{advice}."))
     }
 
     /// Says why nothing is known about some of the closest peers.
