@@ -1,9 +1,6 @@
 //! The IDs that the user has chosen for the nodes of a network.
 
-use crate::dht::{
-    IdSpace,
-    id_space::{has_binary_prefix, is_number, strip_id_prefix},
-};
+use crate::dht::{IdSpace, id_space::split_id};
 
 /// A list of distinct IDs, which is never empty.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -16,9 +13,9 @@ pub struct ChosenIds {
 /// The reason why a list of IDs cannot be used.
 #[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
 pub enum IdsError {
-    #[error("IDs must be binary or decimal, and separated by commas, as in 0001,0100,0111 or 1,4,7 --bits 4")]
+    #[error("IDs must be binary, decimal or hex, and separated by commas, as in 0001,0100,0111 or 1,4,7 --bits 4")]
     NotNumbers,
-    #[error("{0} is not binary; for decimal IDs, add their width, as in --bits 4")]
+    #[error("{0} is not binary; for decimal or hex IDs, add their width, as in --bits 4")]
     NotBinary(String),
     #[error("{0} and {1} differ in length; pad the IDs with zeros, or add --bits if they are decimal")]
     UnequalLengths(String, String),
@@ -37,18 +34,15 @@ impl ChosenIds {
     /// Returns the first mistake in the list.
     pub fn parse(list: &str, width: Option<u16>) -> Result<Self, IdsError> {
         let words: Vec<&str> = list.split([',', ' ']).filter(|word| !word.is_empty()).collect();
-        let digits: Vec<&str> = words.iter().copied().map(strip_id_prefix).collect();
-        if words.is_empty() || !digits.iter().copied().all(is_number) {
-            return Err(IdsError::NotNumbers);
-        }
+        let numbers: Option<Vec<_>> = words.iter().copied().map(split_id).collect();
+        let numbers = numbers.filter(|numbers| !numbers.is_empty()).ok_or(IdsError::NotNumbers)?;
         let width = match width {
             Some(width) => width.into(),
-            None => binary_width(&digits)?,
+            None => binary_width(&words)?,
         };
         let space = width.try_into().ok().and_then(IdSpace::new).ok_or(IdsError::UnsupportedWidth(width))?;
 
-        let has_decimal =
-            words.iter().any(|word| !has_binary_prefix(word) && space.parse_bits(strip_id_prefix(word)).is_none());
+        let has_decimal = numbers.iter().any(|(radix, digits)| radix.is_none() && space.parse_bits(digits).is_none());
         let mut ids = Vec::new();
         for word in words {
             let id = space.parse_prefixed(word).ok_or_else(|| IdsError::OutOfRange { word: word.to_owned(), space })?;
@@ -75,12 +69,16 @@ impl ChosenIds {
 }
 
 fn binary_width(words: &[&str]) -> Result<usize, IdsError> {
-    if let Some(word) = words.iter().find(|word| word.contains(|digit| digit > '1')) {
-        return Err(IdsError::NotBinary((*word).to_owned()));
+    let mut all_bits: Vec<&str> = Vec::new();
+    for word in words {
+        match split_id(word) {
+            Some((None | Some(2), bits)) if !bits.contains(|digit| digit > '1') => all_bits.push(bits),
+            _ => return Err(IdsError::NotBinary((*word).to_owned())),
+        }
     }
-    match words.iter().find(|word| word.len() != words[0].len()) {
-        Some(word) => Err(IdsError::UnequalLengths(words[0].to_owned(), (*word).to_owned())),
-        None => Ok(words[0].len()),
+    match all_bits.iter().find(|bits| bits.len() != all_bits[0].len()) {
+        Some(bits) => Err(IdsError::UnequalLengths(all_bits[0].to_owned(), (*bits).to_owned())),
+        None => Ok(all_bits[0].len()),
     }
 }
 
@@ -93,6 +91,7 @@ mod tests {
         let binary = ChosenIds::parse("0001,0100, 1010,1011", None).expect("the list is valid");
         assert_eq!(binary.ids(), [1, 4, 10, 11]);
         assert_eq!(ChosenIds::parse("0b0001,n0100,N1010,1011", None).as_ref(), Ok(&binary));
+        assert_eq!(ChosenIds::parse("0x1,0x04,0xA,0Xb", Some(4)).as_ref(), Ok(&binary));
         assert_eq!(ChosenIds::parse("1,N4,n10,11", Some(4)), Ok(ChosenIds { has_decimal: true, ..binary }));
     }
 
@@ -101,7 +100,9 @@ mod tests {
         for (list, width, advice) in [
             ("", None, "as in 0001,0100,0111"),
             ("a,b", None, "must be binary"),
-            ("0x1,0xA", Some(4), "or decimal"),
+            ("0x1,0x10", None, "0x1 is not binary; for decimal or hex IDs, add their width"),
+            ("0x1,0x10", Some(4), "0x10 is not an ID of 4 bits"),
+            ("0x1,0x+A", Some(4), "decimal or hex"),
             ("1,4,7", None, "as in --bits 4"),
             ("001,0100", None, "001 and 0100 differ in length"),
             ("0,1", None, "2 to 8 bits, not 1"),

@@ -66,13 +66,13 @@ impl IdSpace {
         self.parse_bits(word).or_else(|| word.parse().ok().filter(|id| is_decimal && *id < self.size()))
     }
 
-    /// Like [`Self::parse`], but also accepts the prefixes of `0b111`, `n0111` and `N7`. As keys, these are text.
+    /// Like [`Self::parse`], but also accepts the prefixes of `0b111`, `0x7`, `n0111` and `N7`. As keys, these are text
+    /// or bytes.
     pub fn parse_prefixed(self, word: &str) -> Option<usize> {
-        let digits = strip_id_prefix(word);
-        if has_binary_prefix(word) {
-            return usize::from_str_radix(digits, 2).ok().filter(|id| is_number(digits) && *id < self.size());
+        match split_id(word)? {
+            (Some(radix), digits) => usize::from_str_radix(digits, radix).ok().filter(|id| *id < self.size()),
+            (None, digits) => self.parse(digits),
         }
-        self.parse(digits)
     }
 
     /// Returns the bits that a key stands for, if it is an ID of this width.
@@ -94,15 +94,19 @@ impl IdSpace {
     }
 }
 
-pub fn has_binary_prefix(word: &str) -> bool {
-    word.starts_with("0b") || word.starts_with("0B")
+/// Splits a word that is written like an ID into the radix that its prefix states, if any, and its digits.
+pub fn split_id(word: &str) -> Option<(Option<u32>, &str)> {
+    let (radix, digits) = match word.as_bytes() {
+        [b'0', b'b' | b'B', ..] => (Some(2), &word[2..]),
+        [b'0', b'x' | b'X', ..] => (Some(16), &word[2..]),
+        [b'n' | b'N', ..] => (None, &word[1..]),
+        _ => (None, word),
+    };
+    let is_hex = radix == Some(16) && !digits.is_empty() && digits.bytes().all(|byte| byte.is_ascii_hexdigit());
+    (is_hex || is_number(digits)).then_some((radix, digits))
 }
 
-pub fn strip_id_prefix(word: &str) -> &str {
-    ["0b", "0B", "n", "N"].into_iter().find_map(|prefix| word.strip_prefix(prefix)).unwrap_or(word)
-}
-
-/// Returns whether a word consists of decimal digits, as every form of an ID does.
+/// Returns whether a word consists of decimal digits.
 pub fn is_number(word: &str) -> bool {
     !word.is_empty() && word.bytes().all(|byte| byte.is_ascii_digit())
 }

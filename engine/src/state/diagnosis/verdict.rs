@@ -172,8 +172,12 @@ fn describe_hashed_text(query: &Query, state: &State) -> Option<String> {
         return None;
     }
     let hashed = ids.format(ids.id_of(&query.key.position()));
-    Some(match as_short_text(&query.key).and_then(|text| ids.parse_prefixed(text)) {
-        Some(id) => format!("The key is text, and hashes to {hashed}; for the ID, type `{}`", ids.format(id)),
+    let (form, meant_id) = match state.typed_keys.hex_number(&query.key) {
+        Some(number) => ("a byte", Some(number).filter(|id| *id < ids.size())),
+        None => ("text", as_short_text(&query.key).and_then(|text| ids.parse_prefixed(text))),
+    };
+    Some(match meant_id {
+        Some(id) => format!("The key is {form}, and hashes to {hashed}; for the ID, type `{}`", ids.format(id)),
         None => format!("The key hashes to {hashed}"),
     })
 }

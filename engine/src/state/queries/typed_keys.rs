@@ -1,6 +1,6 @@
 //! What the screen calls a key. A label that is shown whole can be typed back.
 
-use std::collections::VecDeque;
+use std::collections::{BTreeSet, VecDeque};
 
 use super::query::MAX_TARGET_CHARS;
 use crate::{
@@ -28,6 +28,8 @@ pub struct TypedKeys {
     entries: VecDeque<(Key, TypedKey)>,
     /// The keys that `closest` was last given without quotes, and that may have been meant as names.
     bare_words: VecDeque<Key>,
+    /// The keys of one byte that were last given in hex, and that may have been meant as IDs.
+    hex_bytes: BTreeSet<u8>,
 }
 
 impl TypedKeys {
@@ -38,9 +40,27 @@ impl TypedKeys {
                 push_bounded(&mut self.bare_words, key, MAX_KEYS);
             }
         }
+        self.note_hex_byte(line);
         let Some((key, typed)) = typed_key(line) else { return };
         self.entries.retain(|(known, _)| *known != key);
         push_bounded(&mut self.entries, (key, typed), MAX_KEYS);
+    }
+
+    /// Looks at the first argument that stands for one byte, because a key precedes its value.
+    fn note_hex_byte(&mut self, line: &str) {
+        let short_words = line.split_whitespace().skip(1).filter(|word| word.len() <= "0xff".len());
+        let mut bytes = short_words.filter_map(|word| Some((word, only_byte(&parse_key(word, None)?)?)));
+        let Some((word, byte)) = bytes.next() else { return };
+        if word.starts_with("0x") {
+            self.hex_bytes.insert(byte);
+        } else {
+            self.hex_bytes.remove(&byte);
+        }
+    }
+
+    /// Returns the number that a key of one byte was written as, if that was in hex.
+    pub(in crate::state) fn hex_number(&self, key: &Key) -> Option<usize> {
+        only_byte(key).filter(|byte| self.hex_bytes.contains(byte)).map(usize::from)
     }
 
     fn get(&self, key: &Key) -> Option<&TypedKey> {
@@ -55,6 +75,10 @@ impl TypedKeys {
     pub fn text(&self, key: &Key) -> Option<&str> {
         self.get(key).map(|(TypedKey::Cid(text) | TypedKey::Hashed(text))| text.as_str())
     }
+}
+
+fn only_byte(key: &Key) -> Option<u8> {
+    if let [byte] = key.bytes() { Some(*byte) } else { None }
 }
 
 impl State {

@@ -93,6 +93,22 @@ fn numbers_are_keys_where_one_is_allowed_and_otherwise_nodes() {
 }
 
 #[test]
+fn hex_is_an_id_for_a_node_but_bytes_for_a_key() {
+    let commands = ["closest 0x32", "closest \"2\"", "closest 0xA3", "be 0xa3", "kill 0x7D"];
+    let output = run(&["--ids", "0x4F,125,163", "--bits", "8"], &commands);
+    let hints: Vec<&str> = output.lines().filter_map(|line| Some(line.split_once("The key is ")?.1)).collect();
+    let [byte, text, binary] = hints[..] else { panic!("expected three hints:\n{output}") };
+    assert_eq!(byte, "a byte, and hashes to 11010100; for the ID, type `00110010`");
+    assert_eq!(text, "text, and hashes to 11010100; for the ID, type `00000010`");
+    assert_contains(binary, "for the ID, type `10100011`");
+    assert_contains(&output, "ok: switched to 10100011");
+    assert_contains(&output, "ok: stopped 01111101");
+
+    assert_contains(&run(&BINARY, &["closest 0xA"]), "for the ID, type `1010`");
+    assert_contains(&run(&BINARY, &["kill 0x4F"]), "is not an ID in this network");
+}
+
+#[test]
 fn numbers_stay_text_in_other_networks() {
     let output = run(&["--demo", "3", "--json"], &["put 1000 hello"]);
     assert_contains(&output, r#""key":{"text":"1000"}"#);

@@ -13,7 +13,7 @@ use crate::{
     },
     dht::{
         IdSpace, Key, PeerId,
-        id_space::{is_number, strip_id_prefix},
+        id_space::{is_number, split_id},
         name::{self, Name},
         peer_id_from_address,
     },
@@ -133,7 +133,7 @@ impl ArgumentReader<'_> {
             }
             NameMatch::Many(count) => Err(self.error(&word, ambiguous_suffix_message(text, count))),
             NameMatch::Claimed(peers) => Err(self.claimed_name(&word, &peers)),
-            NameMatch::None if is_cut_off_id(text) || self.is_short_id(strip_id_prefix(text)) => {
+            NameMatch::None if is_cut_off_id(text) || self.malformed_id(&word).is_some() => {
                 Err(self.unknown_peer(&word))
             }
             NameMatch::None => Err(self.error(&word, invalid_address_message(text, "is neither a known peer nor"))),
@@ -200,7 +200,7 @@ impl ArgumentReader<'_> {
                 Ok(key)
             }
             (WordForm::Bare, Some("")) => Err(self.error(word, "the key is empty; expected hex digits after 0x")),
-            (WordForm::Bare, Some(digits)) => self.decode_hex(word, digits).map(Key::new),
+            (WordForm::Bare, Some(digits)) => self.hex_key(word, digits),
             (WordForm::Bare, None) => {
                 // In `put`, the next word is the value.
                 if let Some(digest) = self.words.peek()
@@ -224,6 +224,17 @@ impl ArgumentReader<'_> {
         }
     }
 
+    /// A key in hex is bytes, even among chosen IDs. If it is not whole bytes, the ID was probably meant.
+    fn hex_key(&self, word: &Word<'_>, digits: &str) -> Result<Key, ParseError> {
+        let meant_id = self.context.ids.and_then(|ids| Some(ids.format(ids.parse_prefixed(word.raw)?)));
+        match (self.decode_hex(word, digits), meant_id) {
+            (Err(_), Some(id)) => {
+                Err(self.invalid(word, format!("has an odd number of hex digits; for the ID, type `{id}`")))
+            }
+            (bytes, _) => bytes.map(Key::new),
+        }
+    }
+
     fn id_key(&mut self, word: &Word<'_>, ids: IdSpace) -> Result<Key, ParseError> {
         let Some(id) = ids.parse(word.raw) else {
             return Err(self.invalid(word, format!("{}, or quote it to use it as text", id_advice(ids))));
@@ -235,7 +246,7 @@ impl ArgumentReader<'_> {
     /// Returns the error for a number that should have been one of the network's IDs.
     pub(super) fn malformed_id(&self, word: &Word<'_>) -> Option<ParseError> {
         let ids = self.context.ids?;
-        is_number(strip_id_prefix(word.unquoted())).then(|| self.invalid(word, id_advice(ids)))
+        split_id(word.unquoted()).map(|_| self.invalid(word, id_advice(ids)))
     }
 
     /// Parses a word that can only be a demo node. Scripts rely on `n0010` being node 10 wherever that is an ID.
