@@ -431,7 +431,7 @@ impl Options {
     /// Returns whether the guided tour may use [`TOUR_K`]. It may not if the options ask for a specific network.
     pub(super) fn allows_tour_k(&self, demo: &DemoOptions) -> bool {
         let has_demo_options = demo.seed.is_some() || demo.plain || demo.tcp.is_some();
-        let has_node_options = self.k.is_some() || self.record.is_some() || !self.listen.is_empty();
+        let has_node_options = self.k.is_some() || !self.listen.is_empty();
         !has_demo_options && !has_node_options && self.alpha.is_none_or(|alpha| alpha <= TOUR_K)
     }
 

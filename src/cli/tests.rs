@@ -174,11 +174,19 @@ fn demo_network_can_be_started_again() {
     assert_eq!(rerun_command(&line), line, "an explicit seed is not changed");
 
     let without_digits = |line: &str| rerun_command(line).replace(char::is_numeric, "");
-    assert_eq!(without_digits("kadscope demo --record a.jsonl --join"), "kadscope demo --join --seed ");
+    assert_eq!(without_digits("kadscope demo --record a.jsonl --join"), "kadscope demo --join --k  --seed ");
     assert_eq!(
         without_digits("kadscope demo --record=a.jsonl --protocol=/it's;kad"),
-        r"kadscope demo '--protocol=/it'\''s;kad' --seed "
+        r"kadscope demo '--protocol=/it'\''s;kad' --k  --seed "
     );
+}
+
+#[test]
+fn recording_changes_nothing_about_a_demo() {
+    let plain = demo_config("kadscope demo");
+    let recorded = demo_config("kadscope demo --record a.jsonl");
+    assert_eq!(recorded.node.k, plain.node.k);
+    assert_eq!(recorded.seed, plain.seed);
 }
 
 #[test]
