@@ -5,7 +5,7 @@
 //! Memory use therefore depends on the size of the state, and not on the length of the recording.
 
 use std::{
-    fs::File,
+    fs::{File, Metadata},
     io::{self, Read as _},
     path::Path,
     sync::{Arc, Weak},
@@ -221,13 +221,16 @@ impl<S: Replayable> Player<S> {
     /// Returns `true` if the followed file has been truncated, or replaced by a different file at `path`.
     pub fn is_replaced_by(&self, path: &Path) -> bool {
         let Some(FollowedFile { file, fingerprint }) = &self.followed else { return false };
-        let Ok(path_metadata) = path.metadata() else { return false };
+        // Opening a pipe would block.
+        let Some(path_metadata) = path.metadata().ok().filter(Metadata::is_file) else { return false };
         let Ok(file_metadata) = file.metadata() else { return false };
+        let current_fingerprint = File::open(path).and_then(|current| read_fingerprint(&Arc::new(current)));
 
-        // A truncated file may already have grown past its old length, so its first bytes are compared as well.
+        // NTFS gives a new file the creation time of the one that has just had its name, so their IDs can be equal. A
+        // new or truncated file may already have grown past the old length, so the first bytes are compared as well.
         files::file_id(&path_metadata) != files::file_id(&file_metadata)
-            || file_metadata.len() < self.cursor.byte_offset()
-            || read_fingerprint(file).is_ok_and(|current| !current.starts_with(fingerprint))
+            || path_metadata.len() < self.cursor.byte_offset()
+            || current_fingerprint.is_ok_and(|current| !current.starts_with(fingerprint))
     }
 
     /// Returns the state at the current position.
