@@ -97,6 +97,14 @@ pub(crate) fn open_append_exclusive(path: &Path, timeout: Duration) -> io::Resul
         let _ = file.seek(SeekFrom::End(0));
         return Ok(file);
     }
+    // On SMB, a lock keeps out all other handles, so the one that gets the lock must be able to read.
+    #[cfg(unix)]
+    if path.is_file()
+        && !is_descriptor_path(&resolve_symlinks(path))
+        && let Ok(file) = OpenOptions::new().read(true).append(true).open(path)
+    {
+        return Ok(file);
+    }
     open_append(path, PRIVATE_FILE_MODE, timeout)
 }
 

@@ -60,12 +60,20 @@ pub fn open_for_append(path: &Path) -> io::Result<AppendTarget> {
     }
 
     let is_locked = files::try_lock(&writer.file)?;
+    let Some(reader) = open_reader(&writer.file, path) else {
+        // A write-only file cannot be inspected, and an extra newline does no harm.
+        if metadata.len() > 0 {
+            writer.write_all(b"\n")?;
+        }
+        return Ok(AppendTarget { writer, damaged_bytes: 0, is_locked });
+    };
+
     let mut damaged_bytes = 0;
-    match inspect_tail(path, metadata.len())? {
+    match inspect_tail(&reader, metadata.len())? {
         FileTail::Complete => {}
         FileTail::MissingNewline => writer.write_all(b"\n")?,
         FileTail::Damaged { valid_length } => {
-            back_up_tail(path, valid_length)?;
+            back_up_tail(reader, path, valid_length)?;
             writer.file.set_len(valid_length)?;
             writer.file.seek(SeekFrom::End(0))?;
             damaged_bytes = metadata.len() - valid_length;
@@ -81,25 +89,29 @@ pub fn damaged_tail_path(path: &Path) -> PathBuf {
     name.into()
 }
 
+/// Returns a handle for reading a file that is `locked`. That is the locked handle itself, unless it can only write.
+fn open_reader(locked: &File, path: &Path) -> Option<Arc<File>> {
+    let duplicate = Arc::new(locked.try_clone().ok()?);
+    let is_readable = OffsetReader::new(Arc::clone(&duplicate)).read(&mut [0]).is_ok();
+    if is_readable { Some(duplicate) } else { File::open(path).ok().map(Arc::new) }
+}
+
 /// Appends everything from `offset` onwards to `FILE.damaged`.
-fn back_up_tail(path: &Path, offset: u64) -> io::Result<()> {
-    let mut recording = File::open(path)?;
-    recording.seek(SeekFrom::Start(offset))?;
+fn back_up_tail(file: Arc<File>, path: &Path, offset: u64) -> io::Result<()> {
+    let mut recording = OffsetReader::with_offset(file, offset);
     let mut backup = files::open_append(&damaged_tail_path(path), files::PRIVATE_FILE_MODE, WRITE_TIMEOUT)?;
     io::copy(&mut recording, &mut backup)?;
     Ok(())
 }
 
 /// Determines how a file of the given length ends, and fails if it is not a recording.
-fn inspect_tail(path: &Path, length: u64) -> io::Result<FileTail> {
+fn inspect_tail(file: &Arc<File>, length: u64) -> io::Result<FileTail> {
     if length == 0 {
         return Ok(FileTail::Complete);
     }
-    // A write-only file cannot be inspected, and an extra newline does no harm.
-    let Ok(file) = File::open(path) else { return Ok(FileTail::MissingNewline) };
 
     let mut prefix = Vec::new();
-    (&file).take(LINE_PREFIX.len() as u64).read_to_end(&mut prefix)?;
+    OffsetReader::new(Arc::clone(file)).take(LINE_PREFIX.len() as u64).read_to_end(&mut prefix)?;
     if prefix.starts_with(&GZIP_MAGIC) {
         return Err(io::Error::other("this file is compressed with gzip; decompress it first, or use another file"));
     }
@@ -107,14 +119,13 @@ fn inspect_tail(path: &Path, length: u64) -> io::Result<FileTail> {
         return Err(io::Error::other("this file is UTF-16 text; save it as UTF-8, or use another file"));
     }
 
-    let file = Arc::new(file);
-    let end_of_text = offset_after_last(&file, length, |byte| byte != 0)?;
-    let end_of_lines = offset_after_last(&file, end_of_text, |byte| byte == b'\n')?;
+    let end_of_text = offset_after_last(file, length, |byte| byte != 0)?;
+    let end_of_lines = offset_after_last(file, end_of_text, |byte| byte == b'\n')?;
 
     // A recording that was cut off within its first line cannot be validated, but is accepted.
     let is_cut_in_first_line = end_of_lines == 0 && (end_of_text == 0 || LINE_PREFIX.starts_with(&prefix));
     if !is_cut_in_first_line {
-        validate_recording(&file).map_err(|error| io::Error::other(format!("{error}. Use another file")))?;
+        validate_recording(file).map_err(|error| io::Error::other(format!("{error}. Use another file")))?;
     }
     if end_of_lines == length {
         return Ok(FileTail::Complete);
@@ -122,7 +133,7 @@ fn inspect_tail(path: &Path, length: u64) -> io::Result<FileTail> {
 
     let mut last_line = Vec::new();
     let limit = MAX_EVENT_LINE_BYTES.min(length - end_of_lines);
-    OffsetReader::with_offset(file, end_of_lines).take(limit).read_to_end(&mut last_line)?;
+    OffsetReader::with_offset(Arc::clone(file), end_of_lines).take(limit).read_to_end(&mut last_line)?;
     match line::decode_line(&last_line) {
         Ok(_) => Ok(FileTail::MissingNewline),
         Err(_) => Ok(FileTail::Damaged { valid_length: end_of_lines }),

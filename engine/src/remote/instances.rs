@@ -3,11 +3,8 @@
 //! Each additional instance listens on, or records to, the path of the first one followed by a dot and its process ID.
 
 #[cfg(unix)]
-use std::fs::File;
+use std::fs::{File, TryLockError};
 use std::path::{Path, PathBuf};
-
-#[cfg(unix)]
-use crate::files;
 
 /// Returns the sockets of the other instances that are running.
 #[cfg(unix)]
@@ -18,9 +15,9 @@ pub fn other_instances(path: &Path) -> Vec<PathBuf> {
 /// Returns the files that other instances are recording to. An instance holds a lock on its file while it records.
 #[cfg(unix)]
 pub(crate) fn other_recordings(path: &Path) -> Vec<PathBuf> {
-    find_instance_paths(path, |candidate| {
-        candidate.is_file() && File::open(candidate).is_ok_and(|file| files::try_lock(&file).is_err())
-    })
+    // NFS refuses an exclusive lock on a handle that can only read.
+    let is_locked = |file: File| matches!(file.try_lock_shared(), Err(TryLockError::WouldBlock));
+    find_instance_paths(path, |candidate| candidate.is_file() && File::open(candidate).is_ok_and(is_locked))
 }
 
 /// Returns the paths of the form `PATH.PID` that are in use, in sorted order.
