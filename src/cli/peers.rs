@@ -1,6 +1,9 @@
 //! Parses option values that hold either peer addresses or, as `@FILE`, a file of addresses.
 
+mod json;
+
 use std::{
+    collections::HashSet,
     net::{IpAddr, SocketAddr},
     path::{Path, PathBuf},
 };
@@ -8,8 +11,9 @@ use std::{
 use libp2p::multiaddr::Protocol;
 
 use super::values::{parse_multiaddr, parse_multiaddr_or_host};
+use json::{JsonPeers, parse_id};
 use kadscope_engine::{
-    dht::{Multiaddr, name, peer_id_from_address},
+    dht::{Multiaddr, PeerId, name, peer_id_from_address},
     encoding::Lines,
     files::expand_tilde,
     format::{pluralize, sanitize_input},
@@ -20,6 +24,9 @@ const FILE_PREFIX: char = '@';
 
 /// How many skipped entries the warning about a file lists.
 const MAX_SKIPPED_SHOWN: usize = 3;
+
+const DEFAULT_BOOTSTRAP_ADVICE: &str =
+    "`auto` stands for the bootstrap peers of IPFS; to use them, pass --network ipfs";
 
 /// The addresses in one option value.
 #[derive(Clone, Debug)]
@@ -61,6 +68,8 @@ fn parse_list_item(item: &str) -> Result<Multiaddr, String> {
 /// - In a table that kadscope has exported, only the `address` column is read, because remote peers control the text in
 ///   the other columns.
 /// - In any other file, such as Kubo's configuration, only addresses that identify a peer are used.
+///
+/// An address without an ID gets the one in its JSON object, or the one in the heading of its list.
 struct PeerFile<'a> {
     path: &'a Path,
     addresses: Vec<Located<Multiaddr>>,
@@ -68,6 +77,9 @@ struct PeerFile<'a> {
     skipped: Vec<Located<String>>,
     first_invalid_word: Option<InvalidWord>,
     has_address_column: bool,
+    /// The ID on the line above the current run of addresses, as `ipfs swarm addrs` prints it.
+    heading: Option<PeerId>,
+    json: JsonPeers,
 }
 
 /// A value with the number of the line on which it was found.
@@ -92,11 +104,16 @@ impl<'a> PeerFile<'a> {
             skipped: Vec::new(),
             first_invalid_word: None,
             has_address_column: false,
+            heading: None,
+            json: JsonPeers::default(),
         };
         let mut table = None;
+        let mut whole_text = String::new();
 
         for line in Lines::open(path).map_err(read_error)? {
             let (line_number, line) = line.map_err(read_error)?;
+            whole_text.push_str(&line);
+            whole_text.push('\n');
 
             if table.is_none()
                 && file.addresses.is_empty()
@@ -116,11 +133,30 @@ impl<'a> PeerFile<'a> {
                 file.addresses.push(Located { value: address, line_number });
                 continue;
             }
-            for word in split_words(&text) {
-                file.add_word(word, line_number)?;
-            }
+            file.add_line(&split_words(&text).collect::<Vec<_>>(), line_number)?;
         }
+
+        file.json = JsonPeers::parse(&whole_text);
+        // This is what `ipfs bootstrap list` prints.
+        file.json.has_default_bootstrap |= whole_text.trim() == "auto";
         Ok(file)
+    }
+
+    fn add_line(&mut self, words: &[&str], line_number: usize) -> Result<(), String> {
+        if let (Some(owner), [word]) = (self.heading, words)
+            && let Some(address) = name::parse_typed_address(word)
+        {
+            let address = address.with_p2p(owner).unwrap_or_else(|of_other_peer| of_other_peer);
+            self.addresses.push(Located { value: address, line_number });
+            return Ok(());
+        }
+
+        self.heading = match words {
+            [id] => parse_id(id),
+            [id, count] if count.parse::<usize>().is_ok() => parse_id(id),
+            _ => None,
+        };
+        words.iter().try_for_each(|word| self.add_word(word, line_number))
     }
 
     fn add_word(&mut self, word: &str, line_number: usize) -> Result<(), String> {
@@ -155,12 +191,20 @@ impl<'a> PeerFile<'a> {
 
     /// Selects the addresses to use. Returns an error if there are none.
     fn into_peer_list(self) -> Result<PeerList, String> {
-        let Self { path, addresses, mut skipped, first_invalid_word, has_address_column } = self;
+        let Self { path, addresses, mut skipped, first_invalid_word, has_address_column, json, .. } = self;
         let has_addresses = !addresses.is_empty();
         let uses_all = first_invalid_word.is_none() || has_address_column;
 
-        let mut used = Vec::new();
+        // The words of a JSON file repeat the addresses that its structure has already given an owner.
+        let without_id = |address: &Multiaddr| address.iter().take(address.iter().count() - 1).collect();
+        let owned: HashSet<Multiaddr> =
+            json.addresses.iter().flat_map(|full| [full.clone(), without_id(full)]).collect();
+
+        let mut used = json.addresses;
         for Located { value: address, line_number } in addresses {
+            if owned.contains(&address) {
+                continue;
+            }
             if uses_all || identifies_peer(&address) {
                 used.push(address);
             } else {
@@ -171,6 +215,7 @@ impl<'a> PeerFile<'a> {
         if used.is_empty() {
             let path = path.display();
             return Err(match first_invalid_word {
+                _ if json.has_default_bootstrap => format!("{path} lists no peers. {DEFAULT_BOOTSTRAP_ADVICE}"),
                 Some(word) if has_addresses && !word.looks_like_address => {
                     format!(
                         "{path}: found no addresses with a peer ID; add /p2p/ID to each address, or list only \
@@ -183,13 +228,17 @@ impl<'a> PeerFile<'a> {
         }
 
         skipped.sort_by_key(|entry| entry.line_number);
-        let warning = format_skipped_warning(path, used.len(), &skipped);
+        let mut warning = format_skipped_warning(path, &used, &skipped);
+        if json.has_default_bootstrap {
+            let start = warning.map_or_else(|| format!("{}:", path.display()), |warning| format!("{warning}."));
+            warning = Some(format!("{start} {DEFAULT_BOOTSTRAP_ADVICE}"));
+        }
         Ok(PeerList { addresses: used, path: Some(self.path.to_owned()), warning })
     }
 }
 
 /// Formats the warning about skipped entries. Returns `None` if nothing was skipped.
-fn format_skipped_warning(path: &Path, used_count: usize, skipped: &[Located<String>]) -> Option<String> {
+fn format_skipped_warning(path: &Path, used: &[Multiaddr], skipped: &[Located<String>]) -> Option<String> {
     if skipped.is_empty() {
         return None;
     }
@@ -201,7 +250,9 @@ fn format_skipped_warning(path: &Path, used_count: usize, skipped: &[Located<Str
         .collect();
     let ellipsis = if skipped.len() > MAX_SKIPPED_SHOWN { ", …" } else { "" };
     let path = path.display();
-    let peers = pluralize(used_count, "peer");
+    let ids: HashSet<PeerId> = used.iter().filter_map(peer_id_from_address).collect();
+    let anonymous_count = used.iter().filter(|address| peer_id_from_address(address).is_none()).count();
+    let peers = pluralize(ids.len() + anonymous_count, "peer");
     Some(format!("{path}: loaded {peers}, but skipped {}{ellipsis} because of a missing peer ID", entries.join(", ")))
 }
 
@@ -389,6 +440,53 @@ mod tests {
         }
         let warning = warning(&format!("{first}\n10.0.0.2\n")).expect("one is no multiaddr");
         assert_eq!(warning, "FILE: loaded 1 peer, but skipped 10.0.0.2 (line 2) because of a missing peer ID");
+    }
+
+    #[test]
+    fn id_is_paired_with_its_addresses() {
+        let other_id = "12D3KooWEyoppNCUx8Yx66oV9fJnriXwCcXwDDUA2kj6vnc6iDEp";
+        let [tcp, quic] = ["/ip4/192.0.2.7/tcp/4001", "/ip4/192.0.2.7/udp/4001/quic-v1"];
+        let mut expected =
+            [format!("{tcp}/p2p/{PEER_ID}"), format!("{quic}/p2p/{PEER_ID}"), format!("{tcp}/p2p/{other_id}")];
+        expected.sort();
+
+        let peering = serde_json::json!([{"ID": PEER_ID, "Addrs": [tcp, quic]}, {"Addrs": [tcp], "ID": other_id}]);
+        let config = serde_json::json!({
+            "Identity": {"PeerID": PEER_ID},
+            "Addresses": {"API": "/ip4/127.0.0.1/tcp/5001", "Swarm": ["/ip4/0.0.0.0/tcp/4001"]},
+            "Peering": {"Peers": peering},
+        });
+        let by_id = serde_json::json!({"Addrs": {PEER_ID: [tcp, quic], other_id: [tcp]}});
+        for (list, has_warning) in [
+            (config.to_string(), true),
+            (format!("\u{feff}{config:#}").replace('\n', "\r\n"), true),
+            (format!("{}\n{}\n", peering[0], peering[1]), false),
+            (by_id.to_string(), false),
+            (format!("{by_id:#}"), false),
+            (format!("{PEER_ID} (2)\n\t{tcp}\n\t{quic}\n{other_id} (1)\n\t{tcp}\n"), false),
+            (format!("{PEER_ID}\r\n\t{tcp}\r\n\t{quic}\r\n{other_id}\r\n\t{tcp}\r\n"), false),
+            (format!("{PEER_ID}\n{tcp}\n{quic}\n{other_id}\n{tcp}\nAPI\n/ip4/127.0.0.1/tcp/5001\n"), true),
+        ] {
+            let mut found = addresses(&list).expect(&list);
+            found.sort();
+            assert_eq!(found, expected, "{list}");
+            assert_eq!(warning(&list).is_some(), has_warning, "{list}");
+        }
+    }
+
+    #[test]
+    fn default_bootstrap_of_kubo_suggests_the_network() {
+        let config = r#"{"Addresses": {"API": "/ip4/127.0.0.1/tcp/5001"}, "Bootstrap": ["auto"]}"#;
+        for list in [config, "auto\n"] {
+            let error = addresses(list).expect_err(list);
+            assert!(error.ends_with("pass --network ipfs"), "{error}");
+        }
+
+        let peer = format!(
+            r#""Peering": {{"Peers": [{{"ID": "{PEER_ID}", "Addrs": ["/ip4/192.0.2.7/tcp/1"]}}]}}, "Bootstrap""#
+        );
+        let warning = warning(&config.replace(r#""Bootstrap""#, &peer)).expect("the bootstrap peers are missing");
+        assert!(warning.ends_with("pass --network ipfs"), "{warning}");
     }
 
     #[test]
