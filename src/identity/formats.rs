@@ -39,7 +39,7 @@ const OPENSSH_LABEL: &str = "OPENSSH";
 pub enum KeyError {
     #[error(
         "expected a libp2p protobuf key, a PEM or DER key from `openssl genpkey`, a raw Ed25519 key (32 or 64 bytes), \
-         or a Kubo or js-libp2p configuration file. Keys may be encoded in hex or base64"
+         or a configuration file of Kubo, IPFS Cluster or js-libp2p. Keys may be encoded in hex or base64"
     )]
     UnknownFormat,
     #[error("the key is encrypted; decrypt it with `openssl pkey -in FILE -out COPY`")]
@@ -49,7 +49,8 @@ pub enum KeyError {
     #[error("found only a public key, certificate or peer ID")]
     NotPrivate,
     #[error(
-        "the configuration has no private key (`Identity.PrivKey` or `privKey`); note that `ipfs config show` omits it"
+        "the configuration has no private key (`Identity.PrivKey`, `private_key` or `privKey`); note that `ipfs \
+         config show` omits it"
     )]
     MissingKey,
     #[error("unsupported RSA key; expected 2,048 to 4,096 bits")]
@@ -166,13 +167,13 @@ fn parse_text(text: &str) -> Result<Keypair, KeyError> {
     }
 }
 
-/// Parses the key in a configuration file of Kubo (`Identity.PrivKey`) or js-libp2p (`privKey`).
+/// Parses the key in a configuration file of Kubo (`Identity.PrivKey`), IPFS Cluster (`private_key`) or js-libp2p (`privKey`).
 fn parse_json_config(text: &str) -> Result<Keypair, KeyError> {
     let config: Value = serde_json::from_str(text).map_err(|error| KeyError::InvalidJson(error.line()))?;
     let identity = find_field(&config, "Identity").unwrap_or(&config);
     let string_field = |name: &str| find_field(identity, name).and_then(Value::as_str);
 
-    let encoded_key = string_field("PrivKey").ok_or(KeyError::MissingKey)?;
+    let encoded_key = string_field("PrivKey").or_else(|| string_field("private_key")).ok_or(KeyError::MissingKey)?;
     let keypair = parse_hex_or_base64(encoded_key)?;
 
     let stated_peer_id = string_field("PeerID").or_else(|| string_field("id")).and_then(parse_peer_id);

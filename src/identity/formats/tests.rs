@@ -108,6 +108,16 @@ fn configurations_of_kubo_and_js_are_read() {
 }
 
 #[test]
+fn identity_of_ipfs_cluster_is_read() {
+    let key = parse_key(&ed25519_secret()).expect("a key").to_protobuf_encoding().expect("encode the key");
+    let cluster = format!("{{\n    \"id\": \"{ED25519_ID}\",\n    \"private_key\": \"{}\"\n}}", BASE64.encode(&key));
+    assert_eq!(peer_id_from_text(&cluster).as_deref(), Ok(ED25519_ID));
+
+    let mismatched = cluster.replace(ED25519_ID, RSA_ID);
+    assert_eq!(peer_id_from_text(&mismatched), Err(KeyError::PeerIdMismatch(RSA_ID.parse().expect("a peer ID"))));
+}
+
+#[test]
 fn unusable_key_is_rejected_with_a_reason() {
     let public = parse_key(&ed25519_secret()).expect("a key").public();
     let protobuf = public.encode_protobuf();
