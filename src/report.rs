@@ -148,10 +148,11 @@ fn format_peers(SessionView { state, demo, now, .. }: SessionView) -> String {
             PeerStatus::Unreachable => "not connected (unreachable)",
             PeerStatus::Known => "not connected",
         };
+        let direction = peer.format_direction().map_or_default(|direction| format!(", {direction}"));
         let agent = peer.agent.as_deref().map_or_default(|agent| format!(", {agent}"));
         let claim = peer.name.as_deref().map_or_default(|name| format!(", claims the name {name}"));
         let role = peer.other_role(now).map_or_default(|role| format!(", {role}"));
-        lines.push(format!("{}: {status}, cpl {}{agent}{claim}{role}", peer_name(demo, &peer.id), peer.cpl));
+        lines.push(format!("{}: {status}, cpl {}{direction}{agent}{claim}{role}", peer_name(demo, &peer.id), peer.cpl));
     }
     lines.join("\n")
 }

@@ -298,6 +298,12 @@ impl Peer {
         self.status != PeerStatus::Connected && self.last_failure.as_ref().is_some_and(is_goodbye)
     }
 
+    /// Returns `incoming` if the peer has opened the current connection, and `outgoing` if this node has.
+    pub fn format_direction(&self) -> Option<&'static str> {
+        let direction = self.direction.filter(|_| self.status == PeerStatus::Connected)?;
+        Some(if direction == Direction::In { "incoming" } else { "outgoing" })
+    }
+
     /// Returns whether the peer has left, cannot be dialed, or no longer responds to pings.
     pub fn is_gone(&self) -> bool {
         self.status == PeerStatus::Unreachable || self.has_left() || self.misses_pings()

@@ -33,6 +33,7 @@ use kadscope_engine::{
 };
 
 const MIN_WIDTH_FOR_NAME_AND_ADDRESS: u16 = 36;
+const DIRECTION_WIDTH: usize = "direction".len();
 const ROLE_WIDTH: usize = "other DHT".len();
 /// The time that a newly selected node takes to report its existing connections. A peer that seems to connect within
 /// this time may have connected and identified itself long before.
@@ -184,8 +185,12 @@ fn with_details<'a, 'row>(
     let has_announcements = !announcements.is_empty();
     let has_charts = peers.iter().any(|peer| has_recent_ping(scene, peer));
     let chart_width = PING_CHART_WIDTH + " max 999 ms".len();
+    let has_connections = peers.iter().any(|peer| peer.format_direction().is_some());
 
     columns
+        .with(Column::text("direction").expendability(4).width(DIRECTION_WIDTH).only_if(has_connections), |row, _| {
+            Some(Line::styled(row.peer?.format_direction()?, scene.theme.quiet))
+        })
         .with(Column::number("seen").expendability(5).width(6), |row, _| Some(age(scene, row.peer?.last_seen?)))
         .with(Column::number("mDNS").expendability(8).width(6).only_if(has_announcements), |row, _| {
             announcements.get(&row.id).map(|received| age(scene, received.received_at))

@@ -1,8 +1,11 @@
 //! What people type or press out of habit, and the first screen of the help.
 
 use crossterm::event::KeyCode;
-use kadscope::ui::action::{AppAction, Effect};
-use kadscope_engine::session::UnfinishedWrites;
+use kadscope::{
+    report::{self, SessionView},
+    ui::action::{AppAction, Effect},
+};
+use kadscope_engine::{command::Listing, session::UnfinishedWrites};
 use tui_input::InputRequest;
 
 use super::*;
@@ -23,6 +26,23 @@ fn id_page_passes_on_the_k_of_this_node() {
 
         world.state.session.k = 2;
         assert_shows(&world.screen(160, 36), expected);
+    }
+}
+
+#[test]
+fn lists_of_peers_say_who_opened_each_connection() {
+    let mut world = World::real(false);
+    for (number, direction) in [(1, Direction::In), (2, Direction::Out)] {
+        let address = multiaddr(&format!("/ip4/10.0.0.{number}/tcp/4001"));
+        world.apply(0.5, NodeEvent::Connected { peer: id(number), direction, address });
+    }
+    let view = SessionView { state: &world.state, demo: &world.demo, now: timestamp(1.0), history_start: None };
+    let listing = report::list(&Listing::Peers, view).expect("the peers are known");
+    let table = world.with_zoomed(Pane::Peers).screen(120, 30);
+
+    for text in [listing, table] {
+        assert_shows(line_with(&text, "incoming"), &short_id(&id(1)));
+        assert_shows(line_with(&text, "outgoing"), &short_id(&id(2)));
     }
 }
 
