@@ -45,6 +45,8 @@ pub enum Effect {
     /// It changes the demo network for all of its nodes.
     ChangesNetwork,
     ControlsStepping,
+    /// It adds a peer to the routing table or removes one, without a query.
+    EditsTable,
     /// It saves the screen, the state or the events.
     Captures,
 }

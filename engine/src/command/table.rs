@@ -68,7 +68,8 @@ pub const COMMANDS: &[CommandSpec] = &[
         Ok(Node(NodeCommand::Dial(args.dial_target()?)))
     })
     .arguments("MULTIADDR|PEER", "dial /ip4/127.0.0.1/tcp/4001")
-    .aliases(&["connect"]),
+    .aliases(&["connect"])
+    .effect(Effect::EditsTable),
     command(
         "bootstrap",
         Group::Manage,
@@ -87,12 +88,14 @@ pub const COMMANDS: &[CommandSpec] = &[
         },
     )
     .arguments("PEER MULTIADDR", "add 12D3KooWDpJ7As7BWAwRMfu1VU2WCqNjvq387JEYKDBj4kx6nXTN /ip4/127.0.0.1/tcp/4001")
-    .aliases(&["add_address"]),
+    .aliases(&["add_address"])
+    .effect(Effect::EditsTable),
     command("forget", Group::Manage, Needs::Node, "remove a peer from the routing table", |args| {
         Ok(Node(NodeCommand::Forget { peer: args.peer()? }))
     })
     .arguments("PEER", "forget 12D3KooWDpJ7As7BWAwRMfu1VU2WCqNjvq387JEYKDBj4kx6nXTN")
-    .aliases(&["remove_peer"]),
+    .aliases(&["remove_peer"])
+    .effect(Effect::EditsTable),
     command("remove", Group::Manage, Needs::Node, "remove a record from this node's store", |args| {
         Ok(Node(NodeCommand::Remove { key: args.record_key()? }))
     })

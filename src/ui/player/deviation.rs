@@ -5,7 +5,7 @@
 
 use crate::script::Cue;
 use kadscope_engine::{
-    command::{Command, DemoCommand, NodeCommand, SessionCommand},
+    command::{Command, DemoCommand, Effect, NodeCommand, SessionCommand, effect_of},
     dht::{Key, PeerId},
     event::{CommandId, verdict::OutcomeCode},
     session::CommandOutcome,
@@ -68,10 +68,7 @@ impl Deviation {
         if written_key(command).is_some_and(|key| records.any(|record| record.key == *key)) {
             return Some(Self::ChangedRecord);
         }
-        let edits_table = matches!(
-            command,
-            Command::Node(NodeCommand::Dial(_) | NodeCommand::Add { .. } | NodeCommand::Forget { .. })
-        );
+        let edits_table = effect_of(&command.to_string()) == Some(Effect::EditsTable);
         (edits_table || command.starts_query()).then_some(Self::ChangedTable)
     }
 
