@@ -17,7 +17,7 @@ pub(super) fn format_help(topic: Option<&str>) -> String {
     let mut lines = Vec::new();
     if let Some(spec) = COMMANDS.iter().find(|spec| spec.name == topic) {
         lines.push(format!("{}: {}, e.g. {}", spec.usage(), describe_command(spec), spec.example));
-        lines.extend(glossary::exact_matches(spec.name).map(|entry| format!("  {}", format_entry(entry))));
+        lines.extend(spec.glossary_entries().map(|entry| format!("  {}", format_entry(entry))));
         lines.extend(spec.options.iter().map(|option| format!("  {}: {}", option.name, option.about)));
     } else {
         for (section, entry) in glossary::search(topic) {

@@ -5,7 +5,10 @@ pub(super) mod arguments;
 use std::{fmt, iter};
 
 use super::{Command, ParseError};
+use crate::glossary::{self, GlossaryEntry};
 use arguments::ArgumentReader;
+
+const NODE_PLACEHOLDER: &str = "NODE";
 
 type ArgumentParser = fn(&mut ArgumentReader<'_>) -> Result<Command, ParseError>;
 
@@ -119,6 +122,13 @@ impl CommandSpec {
     /// Returns the name of the command, followed by its argument syntax.
     pub fn usage(&self) -> String {
         format!("{} {}", self.name, self.arguments).trim_end().to_owned()
+    }
+
+    /// Returns what the glossary says about the command's name, and about its `NODE` selectors.
+    pub fn glossary_entries(&self) -> impl Iterator<Item = &'static GlossaryEntry> {
+        let takes_selectors = self.needs == Needs::Demo && self.arguments.contains(NODE_PLACEHOLDER);
+        let selectors = glossary::exact_matches(NODE_PLACEHOLDER).find(|entry| entry.term == NODE_PLACEHOLDER);
+        glossary::exact_matches(self.name).chain(selectors.filter(|_| takes_selectors))
     }
 
     /// Returns the option of this command that a word spells, with `--` or with the dash of a slide.

@@ -57,7 +57,7 @@ fn write_command(page: &mut PageWriter, scene: &Scene, spec: &CommandSpec) {
     page.paragraph(&describe_command(spec));
     page.blank_line();
 
-    for entry in glossary::exact_matches(spec.name) {
+    for entry in spec.glossary_entries() {
         page.field(entry.term, &expand_page_references(entry.definition));
     }
     page.field("example", spec.example);

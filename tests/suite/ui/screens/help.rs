@@ -27,6 +27,13 @@ fn help_on_a_command_shows_its_usage_example_options_and_aliases() {
 }
 
 #[test]
+fn help_on_a_command_for_demo_nodes_explains_their_selectors() {
+    for command in ["be", "spawn", "kill", "restart", "partition"] {
+        assert_shows(&lonely().with_typed(&format!("help {command}")).after(Action::Submit).screen(80, 48), "far:1");
+    }
+}
+
+#[test]
 fn question_mark_explains_what_is_shown() {
     let lookup_as = |view: LookupView| lookups::scored().with_pane(Pane::Queries).with_lookup_view(view);
     let copies = Page::Copies { key: Key::new("greeting"), kind: RecordKind::Value };
