@@ -502,8 +502,8 @@ impl Script {
         let may_recur = deviation == Deviation::FailedExpectation;
         let advice = if may_recur { " If it happens again, start kadscope with fewer options." } else { "" };
         let caption = format!(
-            "You {deviation}, so the rest of the {} may no longer be true. You can start over in a fresh network, \
-             or keep exploring this one.{advice}",
+            "You {deviation}, so the rest of the {} may no longer be true. Press Enter to start over in a fresh \
+             network, or Esc to keep exploring this one.{advice}",
             self.kind()
         );
 

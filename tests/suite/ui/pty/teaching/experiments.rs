@@ -20,6 +20,7 @@ fn stop_holders(session: &mut Terminal, has_started: bool) {
     session.type_line("kill holders:all:greeting");
     session.run("", "press Enter to start over");
     session.wait_for_wrapped("You stopped nodes, so the rest of the");
+    session.wait_for_wrapped("Press Enter to start over in a fresh network, or Esc to keep exploring");
 }
 
 #[test]
