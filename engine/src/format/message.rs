@@ -34,8 +34,6 @@ enum Part {
     Opening,
     /// Why a command failed, or took long.
     Cause,
-    /// A sentence that explains a failure better than the requests do.
-    Diagnosis,
     /// A sentence that must stay visible if the message is shortened.
     Warning,
     /// A sentence that only confirms the rest.
@@ -102,12 +100,6 @@ impl Message {
         self.marked(Part::Cause)
     }
 
-    /// Marks the whole message as the diagnosis of a failure.
-    #[must_use]
-    pub fn into_diagnosis(self) -> Self {
-        self.marked(Part::Diagnosis)
-    }
-
     /// Marks the whole message as a warning. See [`Self::with_warning_first`].
     #[must_use]
     pub fn into_warning(self) -> Self {
@@ -172,11 +164,6 @@ impl Message {
 
     pub fn cause(&self) -> Option<Self> {
         self.range_of(&Part::Cause).map(|range| self.slice(range))
-    }
-
-    /// Returns the diagnosis, as a clause that can follow a colon.
-    pub fn diagnosis(&self) -> Option<String> {
-        self.range_of(&Part::Diagnosis).map(|range| super::lowercase_first(&self.text[range]))
     }
 
     /// Moves the sentence that is a warning to the front, for a place where the end of the message will be cut off.

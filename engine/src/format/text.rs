@@ -83,7 +83,7 @@ pub(crate) fn to_clause(message: &str) -> String {
 
 /// Lowercases the first letter of a sentence, so that it can follow a colon. Acronyms are preserved: the sentence is
 /// changed only if its second character is a lowercase letter.
-pub(crate) fn lowercase_first(sentence: &str) -> String {
+pub fn lowercase_first(sentence: &str) -> String {
     let mut chars = sentence.chars();
     match chars.next() {
         Some(first) if chars.as_str().starts_with(char::is_lowercase) => first.to_lowercase().chain(chars).collect(),

@@ -7,5 +7,6 @@ mod loopback;
 mod losses;
 mod own_address;
 pub mod program;
+pub mod query;
 pub(super) mod rules;
 pub(super) mod verdict;

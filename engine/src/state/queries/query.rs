@@ -43,6 +43,15 @@ const MAX_VIOLATIONS: usize = 100;
 /// Limit on the request counts that a recording reports. No real query comes close, and sums of counts cannot overflow.
 const MAX_REPORTED_REQUESTS: u32 = 1_000_000_000;
 
+/// A cause of failure that lies in the tapped program itself.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum ProgramFault {
+    /// A `get` found nothing, and the program's own copy had expired this long before.
+    ExpiredCopy { age: Duration },
+    /// The value exceeds libp2p-kad's limit on a message.
+    OversizedValue,
+}
+
 /// The request counts that kad reports when a query finishes.
 #[derive(Clone, Copy, Debug)]
 pub(in crate::state) struct RequestTotals {
@@ -125,6 +134,8 @@ pub struct Query {
     pub unchecked: Vec<PeerId>,
     /// Whether a `get` fails even if it finds a value here, because its script has reached no peer.
     pub is_cut_off: bool,
+    /// The mistake of a tapped program that made the query fail, as it was known when the query ended.
+    pub program_fault: Option<ProgramFault>,
     /// The distinct values found, each with its holders. A holder of `None` is the local store.
     pub values: Vec<FoundValue>,
     /// The publishers of the values, by holder. Demo nodes, other programs and old recordings do not report them.
@@ -204,6 +215,7 @@ impl Query {
             store_checks: None,
             unchecked: Vec::new(),
             is_cut_off: false,
+            program_fault: None,
             values: Vec::new(),
             origins: HashMap::new(),
             chosen: None,

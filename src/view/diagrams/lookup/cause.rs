@@ -1,6 +1,4 @@
-//! Why a lookup failed, was slow, or is stuck.
-
-use std::time::Duration;
+//! Words the engine's diagnosis of why a lookup failed, was slow, or is stuck.
 
 use super::status::{self, Mark};
 use crate::view::{
@@ -8,19 +6,16 @@ use crate::view::{
     widgets::{names, text},
 };
 use kadscope_engine::{
-    dht::{Failure, Kind, PEER_TIMEOUT, PeerId},
-    event::{StoreCheck, verdict::OutcomeCode},
-    format::{inflect, pluralize},
+    dht::{Failure, Kind, PeerId},
+    event::StoreCheck,
+    format::{inflect, lowercase_first, pluralize},
     state::{
-        Lookup, Peer, Query,
+        Lookup, Query,
         demo::NodeRole,
-        queries::lookup::{LookupEnd, LookupPeer, PeerStage, StoreStatus},
-        rank_by_count,
+        diagnosis::query::{Delay, DelayKind, FailureCause, Silence},
+        queries::lookup::{LookupPeer, PeerStage},
     },
 };
-
-/// The shortest wait that the narration mentions as a delay.
-const NOTICEABLE_WAIT: Duration = Duration::from_secs(2);
 
 /// Why a query did not get what it was looking for.
 pub(super) struct Cause {
@@ -35,76 +30,44 @@ pub(super) fn explain_failure(scene: &Scene, query: &Query, lookup: &Lookup) -> 
     if query.requests == 0 || query.is_partly_observed() || query.finished_before_attach() {
         return None;
     }
-    if let Some(clause) = query.verdict.as_ref().and_then(|verdict| verdict.text.diagnosis()) {
-        return Some(Cause { clause, detail: None });
-    }
-    let recipients: Vec<PeerId> =
-        lookup.peers.values().filter(|peer| peer.store_status.is_some()).map(|peer| peer.id).collect();
-    if !recipients.is_empty() {
-        return explain_unconfirmed_stores(scene, query, &recipients).or_else(|| explain_failed_stores(query, lookup));
-    }
-    let closest: Vec<PeerId> = lookup.closest_responders().map(|peer| peer.id).collect();
-    if closest.is_empty() {
-        let detail = explain_silence(query, lookup);
-        return Some(Cause { clause: "no peer responded".to_owned(), detail: Some(detail) });
-    }
-    if !matches!(query.kind, Kind::Get | Kind::Providers) || lookup.peers.values().any(|peer| peer.has_record) {
-        return None;
-    }
+    let is_about_providers = query.kind == Kind::Providers;
+    let with_location = |clause: String| Cause { clause, detail: locate_record(scene, query, lookup) };
 
-    let attackers: Vec<Mark> = closest.iter().filter_map(|peer| status::attacker(scene, query, peer)).collect();
-    let unresponsive = unresponsive_closest(lookup);
-    let clause = if attackers.len() == closest.len() {
-        let noun = if attackers.contains(&Mark::Sybil) { "sybil" } else { "liar" };
-        match closest.len() {
-            1 => format!("the closest peer that you found is a {noun}°"),
-            count => format!("the {count} closest peers that you found are {noun}s°"),
+    Some(match scene.state.diagnose_failure(query)? {
+        FailureCause::Program(fault) => Cause { clause: lowercase_first(&fault.describe(query)), detail: None },
+        FailureCause::Unconfirmed { departed } => {
+            let verb = inflect(departed.len(), "has", "have");
+            let detail =
+                (!departed.is_empty()).then(|| format!("{} {verb} left.", names::in_sentence(scene, &departed)));
+            Cause { clause: "no copy is confirmed".to_owned(), detail }
         }
-    } else if lookup.end_reason == Some(LookupEnd::TimedOut) {
-        "the lookup timed out".to_owned()
-    } else if lookup.end_reason == Some(LookupEnd::EndedEarly) {
-        return None;
-    } else if unresponsive.len() >= lookup.num_results {
-        "the closest peers did not respond".to_owned()
-    } else if !unresponsive.is_empty() {
-        let finding = if query.kind == Kind::Providers { "named no provider" } else { "have no copy" };
-        format!("{} did not respond, and the other close peers {finding}", names::in_sentence(scene, &unresponsive))
-    } else if query.kind == Kind::Providers {
-        "no close peer returned a provider".to_owned()
-    } else if closest.len() == 1 {
-        "the closest peer has no copy".to_owned()
-    } else {
-        format!("none of the {} closest peers has a copy", closest.len())
-    };
-    Some(Cause { clause, detail: locate_record(scene, query, lookup) })
-}
-
-/// Explains why a record counts as stored only locally although it was sent to `recipients`. Returns a cause only if
-/// some peers acknowledged the record, or if all recipients have left.
-///
-/// A peer that was started to run a single command can quit in the middle of a store.
-fn explain_unconfirmed_stores(scene: &Scene, query: &Query, recipients: &[PeerId]) -> Option<Cause> {
-    if query.verdict.as_ref()?.code != OutcomeCode::StoredLocallyOnly {
-        return None;
-    }
-    let have_left = recipients.iter().all(|peer| scene.state.peers.get(peer).is_some_and(Peer::has_left));
-    let detail = have_left.then(|| {
-        format!("{} {} left.", names::in_sentence(scene, recipients), inflect(recipients.len(), "has", "have"))
-    });
-    (have_left || !query.stored_at.is_empty()).then(|| Cause { clause: "no copy is confirmed".to_owned(), detail })
-}
-
-/// Gives the commonest failure if every store has failed, unless a check has since shown what the peers did.
-fn explain_failed_stores(query: &Query, lookup: &Lookup) -> Option<Cause> {
-    let is_checked = query.store_checks.iter().flatten().any(|(_, check)| *check != StoreCheck::Unknown);
-    if !query.stored_at.is_empty() || is_checked {
-        return None;
-    }
-    let failed = lookup.peers.values().filter(|peer| peer.store_status == Some(StoreStatus::Failed));
-    let (failure, count) =
-        rank_by_count(failed.filter_map(|peer| Some((peer.failure.as_ref()?, 1)))).into_iter().next()?;
-    let reason = text::escape(&failure.to_string()).into_owned();
-    Some(Cause { clause: format!("{} failed ({reason})", pluralize(count, "store request")), detail: None })
+        FailureCause::StoresFailed { failure, count } => {
+            let reason = text::escape(&failure.to_string()).into_owned();
+            Cause { clause: format!("{} failed ({reason})", pluralize(count, "store request")), detail: None }
+        }
+        FailureCause::NoResponse(silence) => {
+            Cause { clause: "no peer responded".to_owned(), detail: Some(describe_silence(query, silence)) }
+        }
+        FailureCause::Captured { count, has_sybils } => {
+            let noun = if has_sybils { "sybil" } else { "liar" };
+            with_location(match count {
+                1 => format!("the closest peer that you found is a {noun}°"),
+                _ => format!("the {count} closest peers that you found are {noun}s°"),
+            })
+        }
+        FailureCause::TimedOut => with_location("the lookup timed out".to_owned()),
+        FailureCause::ClosestUnresponsive => with_location("the closest peers did not respond".to_owned()),
+        FailureCause::SomeUnresponsive(peers) => {
+            let names = names::in_sentence(scene, &peers);
+            let finding = if is_about_providers { "named no provider" } else { "have no copy" };
+            with_location(format!("{names} did not respond, and the other close peers {finding}"))
+        }
+        FailureCause::NotHeld { count } => with_location(match count {
+            _ if is_about_providers => "no close peer returned a provider".to_owned(),
+            1 => "the closest peer has no copy".to_owned(),
+            _ => format!("none of the {count} closest peers has a copy"),
+        }),
+    })
 }
 
 /// Names the peers that were sent a value, and turned out not to have stored it.
@@ -126,17 +89,11 @@ pub(super) fn explain_refusals(scene: &Scene, query: &Query, lookup: &Lookup) ->
     (!dissenting.is_empty()).then(|| format!("{} kept a different value.", names::in_sentence(scene, &dissenting)))
 }
 
-/// Says which fault of a demo network has kept all peers from responding, or else how many requests were sent.
-fn explain_silence(query: &Query, lookup: &Lookup) -> String {
-    let is_cut_off = |peer: &PeerId| query.truth.as_ref().is_some_and(|truth| truth.cut_off.contains(peer));
-    let queried: Vec<PeerId> =
-        lookup.peers.values().filter(|peer| peer.requested_at.is_some()).map(|peer| peer.id).collect();
-    if !queried.is_empty() && queried.iter().all(is_cut_off) {
-        return "All of them were behind a partition.°".to_owned();
-    }
-    match query.truth.as_ref().map_or(0, |truth| truth.loss_percent) {
-        0 => format!("{} got no response.", pluralize(query.requests as usize, "request")),
-        loss => format!("The network lost {loss}% of its packets.°"),
+fn describe_silence(query: &Query, silence: Silence) -> String {
+    match silence {
+        Silence::Partition => "All of them were behind a partition.°".to_owned(),
+        Silence::PacketLoss { percent } => format!("The network lost {percent}% of its packets.°"),
+        Silence::Unexplained => format!("{} got no response.", pluralize(query.requests as usize, "request")),
     }
 }
 
@@ -165,15 +122,6 @@ fn locate_record(scene: &Scene, query: &Query, lookup: &Lookup) -> Option<String
     })
 }
 
-/// Returns the servers that were queried but did not respond, and that are closer to the key than the kth closest
-/// responder. If fewer than k peers responded, their distance does not matter.
-pub(super) fn unresponsive_closest(lookup: &Lookup) -> Vec<PeerId> {
-    let last = lookup.closest_responders().nth(lookup.num_results.saturating_sub(1)).map(|peer| peer.id);
-    let closer = lookup.peers.values().take_while(|peer| Some(peer.id) != last);
-    let is_unresponsive = |peer: &&LookupPeer| peer.requested_at.is_some() && peer.stage != PeerStage::Responded;
-    closer.filter(is_unresponsive).filter(|peer| !peer.is_client()).map(|peer| peer.id).collect()
-}
-
 /// Returns up to α honest peers that liars crowded out: an honest peer referred the lookup to them, but they were never
 /// queried. Returns nothing unless the query has finished and all of its closest responders are liars.
 pub(super) fn crowded_out<'a>(
@@ -195,31 +143,11 @@ pub(super) fn crowded_out<'a>(
     lookup.peers.values().filter(is_honest_referral).take(if is_captured { lookup.alpha } else { 0 })
 }
 
-/// Returns the peers that held the lookup up, or are doing so now, starting with the longest wait.
-pub(super) fn delaying_peers(scene: &Scene, lookup: &Lookup) -> Vec<PeerId> {
-    if let Some(breakdown) = lookup.time_breakdown() {
-        let is_noticeable = breakdown.wasted >= NOTICEABLE_WAIT && lookup.left_behind.is_empty();
-        return if is_noticeable { breakdown.unresponsive_peers } else { scene.state.slow_peers(lookup) };
-    }
-    let mut awaited: Vec<_> = lookup.awaited_peers(scene.now).filter(|peer| is_overdue(scene, peer)).collect();
-    awaited.sort_by_key(|peer| peer.store_started_at.or(peer.requested_at));
-    awaited.into_iter().map(|peer| peer.id).collect()
-}
-
-fn is_overdue(scene: &Scene, peer: &LookupPeer) -> bool {
-    peer.slow_at.is_some() || waited_for(scene, peer) >= NOTICEABLE_WAIT
-}
-
-fn waited_for(scene: &Scene, peer: &LookupPeer) -> Duration {
-    peer.store_started_at.or(peer.requested_at).map_or(Duration::ZERO, |start| scene.now.since(start))
-}
-
 /// Says whom a lookup is waiting for, or waited for.
 pub(super) fn explain_delay(scene: &Scene, query: &Query, lookup: &Lookup) -> Option<String> {
-    let peers = delaying_peers(scene, lookup);
-    let longest = lookup.peer(peers.first()?)?;
+    let Delay { peers, kind } = scene.state.diagnose_delay(query, lookup, scene.now)?;
     let names = if peers.len() > names::MAX_NAMED {
-        format!("{} and {} others", names::short(scene, &longest.id), peers.len() - 1)
+        format!("{} and {} others", names::short(scene, peers.first()?), peers.len() - 1)
     } else {
         names::in_sentence(scene, &peers)
     };
@@ -228,16 +156,15 @@ pub(super) fn explain_delay(scene: &Scene, query: &Query, lookup: &Lookup) -> Op
     let marked_providers = query.final_providers.iter().filter(|(presence, _)| presence.mark().is_some());
     let is_said = marked_providers.map(|(_, peer)| peer).chain(&query.target_peer).any(|peer| peers.contains(peer));
     let reason = if is_said { "" } else { ", which did not respond in time" };
-    let seconds = waited_for(scene, longest).as_secs();
-    Some(if lookup.ended.is_none() {
-        format!("Waiting for {names}: no response after {seconds} s.")
-    } else if lookup.left_behind.is_empty() {
-        let end = longest.completed_at.or(lookup.ended)?.min(lookup.ended?);
-        let waited = text::format_short_duration(end.since(longest.requested_at?).min(PEER_TIMEOUT));
-        format!("The lookup waited {waited} for {names}{reason}.")
-    } else if peers.iter().filter_map(|peer| lookup.peer(peer)).all(LookupPeer::has_responded_late) {
-        format!("The lookup did not wait for {names}, which {} too slow.", inflect(peers.len(), "was", "were"))
-    } else {
-        format!("The lookup went on without {names}{reason}.")
+    Some(match kind {
+        DelayKind::Awaited(wait) => format!("Waiting for {names}: no response after {} s.", wait.as_secs()),
+        DelayKind::Unresponsive(wait) => {
+            format!("The lookup waited {} for {names}{reason}.", text::format_short_duration(wait))
+        }
+        DelayKind::LeftBehind { have_responded: true } => {
+            format!("The lookup did not wait for {names}, which {} too slow.", inflect(peers.len(), "was", "were"))
+        }
+        DelayKind::LeftBehind { have_responded: false } => format!("The lookup went on without {names}{reason}."),
+        DelayKind::Bottleneck => format!("The query spent nearly all of its time waiting for {names}."),
     })
 }

@@ -446,7 +446,7 @@ fn explain_own_provider_record(scene: &Scene) -> &'static str {
 }
 
 fn explain_end(query: &Query, lookup: &Lookup, end: LookupEnd) -> String {
-    let unresponsive = cause::unresponsive_closest(lookup);
+    let unresponsive = lookup.unresponsive_closest();
     match end {
         _ if !lookup.left_behind.is_empty() => {
             format!("The lookup ended without waiting for {}.", pluralize(lookup.left_behind.len(), "peer"))

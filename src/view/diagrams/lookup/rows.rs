@@ -176,8 +176,8 @@ impl<'a> Rows<'a> {
 
     /// Raises the importance of the peers that explain a delay or a failure, and marks those involved in a broken rule.
     fn mark_causes(&mut self, scene: &Scene, query: &Query, lookup: &Lookup) {
-        let mut causes: Vec<(PeerId, Option<Status>)> =
-            cause::delaying_peers(scene, lookup).into_iter().map(|peer| (peer, None)).collect();
+        let delaying_peers = scene.state.diagnose_delay(query, lookup, scene.now).map_or_default(|delay| delay.peers);
+        let mut causes: Vec<(PeerId, Option<Status>)> = delaying_peers.into_iter().map(|peer| (peer, None)).collect();
         for (index, peer) in cause::crowded_out(scene, query, lookup).enumerate() {
             let Some(row) = self.find(&peer.id) else { continue };
             row.status = Status::new(Mark::CrowdedOut, "crowded out°");

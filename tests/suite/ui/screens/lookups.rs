@@ -598,3 +598,19 @@ fn divider_also_counts_the_peers_below_it_that_did_not_respond() {
     let failures = rows.matches("connection closed").count();
     assert_shows(&screen, &format!("20 closest that responded, {failures} that did not "));
 }
+
+#[test]
+fn peer_that_took_nearly_all_of_the_time_is_named() {
+    let mut world = World::real(false);
+    world.start_query(1.0, 1, Kind::Closest, "greeting");
+    for number in 1..=3 {
+        world.send(1.0, 1, RpcKind::FindNode, id(number), ASKED);
+    }
+    for (number, seconds) in [(1, 1.1), (2, 1.2), (3, 6.0)] {
+        world.send(seconds, 1, RpcKind::FindNode, id(number), answered(Vec::new()));
+    }
+    world.finish_query(6.0, 1, 3, 0);
+
+    let sentence = format!("The query spent nearly all of its time waiting for {}.", world.name(&id(3)));
+    assert_shows(&world.with_zoomed(Pane::Queries).screen(160, 48), &sentence);
+}

@@ -1,23 +1,22 @@
 //! Adds the circumstances to a verdict: why the query was slow or failed, and whether its key seems to be under attack.
 
-use std::time::Duration;
-
 use super::{
     append_sentence,
     failures::{describe_local_fault, describe_undialable_peer},
     into_warning,
     no_peers::advise_on_joining,
-    values::describe_oversized_value,
 };
 use crate::{
     dht::{Kind, MAX_K, RegionPutSummary},
     event::{Verdict, verdict::OutcomeCode},
     format::{Message, format_short_duration, inflect, pluralize},
-    state::{Query, State, diagnosis::program::ExpiryReport},
+    state::{
+        Query, State,
+        diagnosis::query::{Delay, DelayKind},
+        queries::query::ProgramFault,
+    },
 };
 
-/// How long a lookup must have waited for unresponsive peers before the delay is explained.
-const NOTICEABLE_DELAY: Duration = Duration::from_secs(2);
 /// Limit on the unresponsive peers listed.
 const MAX_LISTED_PEERS: usize = 3;
 
@@ -26,8 +25,7 @@ pub(super) fn append_causes(verdict: &mut Verdict, query: &Query, state: &State)
     let main_cause = if verdict.is_ok() {
         describe_delay(query, state)
     } else {
-        let diagnosis = describe_expired_copy(query, state).or_else(|| describe_oversized_value(query, state));
-        diagnosis.map(|text| Message::from(text).into_diagnosis())
+        query.program_fault.map(|fault| fault.describe(query).into())
     };
     let sybil_warning = state.density_from_query(query).and_then(|density| density.sybil_warning());
     let names_local_fault = query.responses == 0 && verdict.code == OutcomeCode::OpenFiles;
@@ -103,45 +101,38 @@ fn describe_unreachable_peer(query: &Query, state: &State) -> Option<Message> {
 }
 
 fn describe_delay(query: &Query, state: &State) -> Option<Message> {
-    let elapsed = query.finished?.since(query.started);
-    if elapsed < NOTICEABLE_DELAY || state.paused.is_some() {
-        return None;
-    }
+    let finished_at = query.finished.filter(|_| state.paused.is_none())?;
+    let Delay { peers, kind } = state.diagnose_delay(query, query.lookup()?, finished_at)?;
 
-    let breakdown = query.lookup().filter(|lookup| lookup.left_behind.is_empty())?.time_breakdown()?;
-    if breakdown.wasted < NOTICEABLE_DELAY {
-        return None;
-    }
-    let unresponsive = Message::list(&breakdown.unresponsive_peers, MAX_LISTED_PEERS, 0);
+    let names = Message::list(&peers, MAX_LISTED_PEERS, 0);
     // The direct requests that follow the lookup are not part of this time.
     let took = if query.kind.asks_each() { "The lookup took" } else { "Took" };
-    let took = Message::from(format!("{took} {}", format_short_duration(elapsed)));
+    let took = Message::from(format!("{took} {}", format_short_duration(finished_at.since(query.started))));
     // An earlier sentence of the result may already have said that these peers did not respond.
-    let is_said = query.target_peer.is_some_and(|target| breakdown.unresponsive_peers.contains(&target))
+    let is_said = query.target_peer.is_some_and(|target| peers.contains(&target))
         || query.copies.as_ref().is_some_and(|copies| copies.response_count() < copies.closest.len())
         || describe_stale_entries(query, state).is_some();
-    let delay = if is_said {
-        took + " waiting for " + unresponsive
-    } else {
-        took + " because " + unresponsive + " did not respond"
+    let delay = match kind {
+        DelayKind::Unresponsive(_) if is_said => took + " waiting for " + names,
+        DelayKind::Unresponsive(_) => took + " because " + names + " did not respond",
+        DelayKind::Bottleneck => took + ", nearly all of it waiting for " + names,
+        // The query has finished, and `describe_slow_peers` covers those that it did not wait for.
+        DelayKind::Awaited(_) | DelayKind::LeftBehind { .. } => return None,
     };
     Some(delay.into_cause())
 }
 
-/// Describes when a tapped program's own copy expired, if its `get` found nothing.
-fn describe_expired_copy(query: &Query, state: &State) -> Option<String> {
-    if query.kind != Kind::Get || !query.values.is_empty() || !state.is_tapped() {
-        return None;
+impl ProgramFault {
+    /// Returns a sentence, without its period, about the query that this fault has made fail.
+    pub fn describe(self, query: &Query) -> String {
+        match self {
+            Self::ExpiredCopy { age } => {
+                let adverb = if query.finished_before_attach() { "earlier" } else { "ago" };
+                format!("This node's copy expired {} {adverb}", format_short_duration(age))
+            }
+            Self::OversizedValue => "libp2p-kad limits a message to 16 KiB; store a smaller value, or call \
+                                     `kad::Config::set_max_packet_size` on all nodes"
+                .to_owned(),
+        }
     }
-
-    let finished_at = query.finished?;
-    let ExpiryReport { reported_at, ago } = match state.program.expired_copies.get(&query.key) {
-        Some(report) => *report,
-        None => ExpiryReport { reported_at: state.records.value_expiry(&query.key)?, ago: Duration::ZERO },
-    };
-    // The report can come before or after the end of the query. `since` saturates, so one of the two terms is zero.
-    let age = (ago + finished_at.since(reported_at)).checked_sub(reported_at.since(finished_at))?;
-
-    let adverb = if query.finished_before_attach() { "earlier" } else { "ago" };
-    Some(format!("This node's copy expired {} {adverb}", format_short_duration(age)))
 }

@@ -10,7 +10,7 @@ use super::{
     opening,
 };
 use crate::{
-    dht::{Failure, MAX_REPORTED_VALUE, PHASE_TIMEOUT, PeerId, SignedValue, describe_record_value, newest::Criterion},
+    dht::{Failure, PHASE_TIMEOUT, PeerId, SignedValue, describe_record_value, newest::Criterion},
     event::{StoreCheck, Verdict, verdict::OutcomeCode},
     format::{Message, format_peer_count, format_value, inflect, pluralize, preview_value_with_limit},
     state::{
@@ -25,8 +25,6 @@ const MAX_LISTED_HOLDERS: usize = 3;
 const MAX_OTHER_VALUES: usize = 2;
 /// Limit on the characters shown of each of those other values.
 const MAX_OTHER_VALUE_CHARS: usize = 24;
-/// About how many bytes of a `PUT_VALUE` request its publisher, TTL and framing take.
-const PUT_VALUE_OVERHEAD: usize = 60;
 
 /// The peers that returned a value. `None` stands for the local store.
 type Holders = [Option<PeerId>];
@@ -230,7 +228,7 @@ pub(super) fn put_verdict(query: &Query, state: &State) -> Verdict {
         text.push_str("; no peer is known to hold the value. Run `put` again, or check with `copies`");
     } else if holder_count == 0 {
         let _ = write!(text, "; {local_result}");
-        if !query.outcome.timed_out && describe_oversized_value(query, state).is_none() {
+        if !query.outcome.timed_out && query.program_fault.is_none() {
             text.push_str(results.refusal_hint());
         }
     }
@@ -256,23 +254,6 @@ pub(super) fn put_verdict(query: &Query, state: &State) -> Verdict {
         text += Message::from(", but ") + missed.into_cause() + format!("{cause}. {advice}");
     }
     Verdict::new(code, text)
-}
-
-/// Names libp2p-kad's limit if a tapped program has sent a value beyond it, and no peer has acknowledged that.
-pub(super) fn describe_oversized_value(query: &Query, state: &State) -> Option<String> {
-    let was_sent = query.store_requests > 0 || (query.finished_before_attach() && query.failures > 0);
-    if !state.is_tapped() || query.kind.is_provide() || !query.kind.stores() || !was_sent || !query.stored_at.is_empty()
-    {
-        return None;
-    }
-    // The message contains the key twice.
-    let size = state.records.find_value(&query.key)?.size;
-    let message_size = size.saturating_add(2 * query.key.bytes().len() + PUT_VALUE_OVERHEAD);
-    (message_size > MAX_REPORTED_VALUE).then(|| {
-        "libp2p-kad limits a message to 16 KiB; store a smaller value, or call `kad::Config::set_max_packet_size` on \
-         all nodes"
-            .to_owned()
-    })
 }
 
 /// Returns the verdict on an automatic republication or replication.

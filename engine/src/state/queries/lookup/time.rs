@@ -2,7 +2,7 @@
 
 use std::{cmp::Reverse, time::Duration};
 
-use super::{Lookup, LookupEnd, PeerStage};
+use super::{Lookup, LookupEnd, PeerStage, Period};
 use crate::dht::{PEER_TIMEOUT, PeerId, Timestamp};
 
 /// Limit on the unresponsive peers examined. This is more than a lookup can wait for in its 60 seconds.
@@ -83,6 +83,25 @@ impl Lookup {
             wasted: total_time.saturating_sub(useful_time),
             unresponsive_peers: peer_ids,
         })
+    }
+
+    /// Returns the peer with the longest request, and for how long no other peer's response was on its way while one of
+    /// its own requests was open.
+    ///
+    /// Returns `None` if no other peer has responded, because the delay could then be this node's own.
+    pub(in crate::state) fn longest_sole_wait(&self, query_end: Timestamp) -> Option<(PeerId, Duration)> {
+        let mut waits = Vec::new();
+        for peer in self.peers.values().filter(|peer| peer.stage == PeerStage::Responded && !peer.is_late) {
+            let periods = [peer.request_period(self.ended, query_end), peer.store_period(Some(query_end), query_end)];
+            waits.extend(periods.into_iter().flatten().map(|Period { start, end }| (peer.id, Interval { start, end })));
+        }
+        let (slowest, _) = *waits.iter().max_by_key(|(_, wait)| wait.duration())?;
+        let others: Vec<Interval> = waits.iter().filter(|(peer, _)| *peer != slowest).map(|(_, wait)| *wait).collect();
+        if others.is_empty() {
+            return None;
+        }
+        let total = union_duration(waits.into_iter().map(|(_, wait)| wait));
+        Some((slowest, total.saturating_sub(union_duration(others))))
     }
 
     /// Sums the dials in the sequence of requests that ends at `end`, in which each follows the previous response.

@@ -211,3 +211,26 @@ fn successful_query_names_the_local_fault_that_cost_it_peers() {
              (`ulimit -n`); each connection uses one file",
         );
 }
+
+#[test]
+fn peer_that_took_nearly_all_of_the_time_is_named() {
+    let answered = Phase::Answered { closer: vec![], unroutable: 0 };
+    let result = |peer_count: u8, slow_count: u8| {
+        let all = 1..=peer_count;
+        let started = Scenario::new().with_table(all.clone()).start(Kind::Closest, "k", all.clone());
+        let requested = started.request(RpcKind::FindNode, all);
+        let mut waiting = requested.rpcs(RpcKind::FindNode, slow_count + 1..=peer_count, &answered);
+        waiting.now += 5_000_000;
+        waiting
+            .rpcs(RpcKind::FindNode, 1..=slow_count, &answered)
+            .finish_with_closest(peer_ids(1..=peer_count))
+            .result_text()
+    };
+
+    let text = result(3, 1);
+    assert!(text.ends_with(&format!("nearly all of it waiting for {}", crate::dht::short_id(&peer_id(1)))), "{text}");
+    // Neither of two slow peers is to blame, and beside a single peer, the delay could be this node's own.
+    for text in [result(3, 2), result(1, 1)] {
+        assert!(!text.contains("waiting for"), "{text}");
+    }
+}
