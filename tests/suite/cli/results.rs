@@ -1,5 +1,7 @@
 //! What a script prints or saves is complete, and belongs to the right command.
 
+use std::net::TcpListener;
+
 use crate::common::{
     assertions::{assert_contains, assert_not_contains},
     child::Process,
@@ -64,6 +66,20 @@ fn own_value_is_no_success_if_no_peer_has_responded() {
         assert_contains(&stdout_text(&output), "ok: get room: 101 (found here");
         assert_eq!(output.status.code(), Some(status), "{output:?}");
     }
+}
+
+#[test]
+fn query_before_the_first_peer_names_the_ready_option() {
+    // The port accepts the connection, but never completes the handshake, so the node is still joining.
+    let listener = TcpListener::bind("127.0.0.1:0").expect("failed to bind a port");
+    let address = listener.local_addr().expect("the port is bound").to_string();
+    let output = stdout_text(&run_kadscope(&loopback_args(&["--ready", "0", "--peer", &address]), &["get a", "crawl"]));
+    assert_contains(&output, "not ok: crawl: no peers to query yet, because --ready 0");
+    assert_contains(&output, "not ok: get a: not found. No peers to query yet, because --ready 0");
+    assert_not_contains(&output, "dial");
+
+    let alone = stdout_text(&run_kadscope(&loopback_args(&["--ready", "0"]), &["get a"]));
+    assert_contains(&alone, "Connect to one with `dial`");
 }
 
 #[test]
