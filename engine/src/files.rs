@@ -324,8 +324,6 @@ pub(crate) fn sync_parent(path: &Path) -> io::Result<()> {
     match File::open(path.with_file_name(".")).and_then(|dir| sync(&dir, File::sync_all)) {
         // A directory may be writable without being readable.
         Err(error) if error.kind() == ErrorKind::PermissionDenied => Ok(()),
-        // On macOS, this error has no `ErrorKind`.
-        Err(error) if rustix::io::Errno::from_io_error(&error) == Some(rustix::io::Errno::NOTSUP) => Ok(()),
         Err(error) if matches!(error.kind(), ErrorKind::InvalidInput | ErrorKind::Unsupported) => Ok(()),
         result => result,
     }

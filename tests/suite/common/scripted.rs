@@ -108,7 +108,7 @@ impl ScriptedPeer {
         let address = wait_for_listen_address(&mut swarm).await;
 
         // The registry of memory ports is global, and would keep this test's runtime and its files open.
-        let mut swarm = scopeguard::guard(swarm, move |mut swarm| {
+        let mut swarm = std::mem::DropGuard::new(swarm, move |mut swarm| {
             swarm.remove_listener(listener);
         });
         tokio::spawn(

@@ -187,7 +187,7 @@ fn spawn_node(
 /// Spawns a listener that accepts connections and keeps them open, but never responds.
 pub(crate) fn spawn_silent_listener(address: Multiaddr) {
     let listener = ListenerId::next();
-    let mut transport = scopeguard::guard(MemoryTransport::new().boxed(), move |mut transport| {
+    let mut transport = std::mem::DropGuard::new(MemoryTransport::new().boxed(), move |mut transport| {
         transport.remove_listener(listener);
     });
     transport.listen_on(listener, address).expect("the memory port should be free");
