@@ -162,6 +162,8 @@ fn encode_request_durations(encoder: &mut DescriptorEncoder, requests: &RequestL
 ///
 /// The values of counters are encoded like those of gauges. The encoder for counters follows `OpenMetrics`, which omits
 /// the `_total` suffix in the descriptor, so a parser of the Prometheus format would not match descriptor and values.
+/// The crate's `prometheus_text` has no such need, but spells the bound `le="1.0"` as `le="1"`, which would start a new
+/// series in Prometheus 2.
 fn encode_family<const N: usize, Label: EncodeLabelValue>(
     encoder: &mut DescriptorEncoder,
     metric_type: MetricType,
