@@ -26,10 +26,11 @@ jobs:
       - run: .ci/lint
 
   # Only root can create the network namespaces in which mDNS is tested, and `.ci/test` installs its tools on Debian.
+  # This job has the oldest Rust that kadscope supports, and those for macOS and Windows have the newest.
   linux:
     runs-on: ubuntu-latest
     container:
-      image: rust:1-trixie
+      image: rust:1.100-trixie
       options: --privileged --init
     # This is three times what the script takes on two cores without a cache.
     timeout-minutes: 120
