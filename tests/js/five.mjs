@@ -8,10 +8,13 @@ const options = { validators: { test: async () => {} }, selectors: { test: () =>
 const [node, ...others] = await Promise.all([1, 2, 3, 4, 5].map(() => start(options)))
 const [stopped, refusing, outdated] = others
 for (const other of others) await node.dial(other.getMultiaddrs())
-// js-libp2p adds a peer by itself only if a ping returns in time, which is not certain on a busy machine.
-for (const other of others) await node.peerStore.merge(other.peerId, { multiaddrs: other.getMultiaddrs() })
-for (const other of others) await node.services.dht.routingTable.add(other.peerId)
-while (node.services.dht.routingTable.size < others.length) await new Promise(resolve => setTimeout(resolve, 20))
+// js-libp2p adds a peer only if a ping returns in time, which is not certain on a busy machine. `add` joins an attempt
+// that is under way, and returns without an error if that one fails, so it must be repeated.
+const { routingTable } = node.services.dht
+for (const other of others) {
+  await node.peerStore.merge(other.peerId, { multiaddrs: other.getMultiaddrs() })
+  while (!await routingTable.find(other.peerId)) await routingTable.add(other.peerId)
+}
 await stopped.stop()
 refusing.services.dht.rpc.handlers.PUT_VALUE.handle = async (_, message) => ({ ...message, record: undefined })
 

@@ -7,8 +7,17 @@ import { ping } from '@libp2p/ping'
 import { webSockets } from '@libp2p/websockets'
 import { createLibp2p } from 'libp2p'
 
-// By default, js-libp2p gives up on a request or a ping after five seconds, which a busy machine can exceed.
-const timeout = { minTimeout: 60_000 }
+// By default, js-libp2p gives up on a dial, a request or a ping after five to ten seconds, which a busy machine can
+// exceed.
+const limit = 60_000
+const timeout = { minTimeout: limit }
+const connectionTimeouts = {
+  dialTimeout: limit,
+  addressDialTimeout: limit,
+  inboundUpgradeTimeout: limit,
+  inboundStreamProtocolNegotiationTimeout: limit,
+  outboundStreamProtocolNegotiationTimeout: limit
+}
 
 export const start = (options, stack) => createLibp2p({
   addresses: { listen: ['/ip4/127.0.0.1/tcp/0/ws'] },
@@ -28,5 +37,6 @@ export const start = (options, stack) => createLibp2p({
       ...options
     })
   },
-  ...stack
+  ...stack,
+  connectionManager: { ...connectionTimeouts, ...stack?.connectionManager }
 })
