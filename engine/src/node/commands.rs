@@ -1,9 +1,12 @@
 //! Dispatches user commands to the parts of a node, and runs those that finish at once.
 
+use std::ops::ControlFlow;
+
 use libp2p::kad::{RoutingUpdate, store::RecordStore as _};
 
 use super::{
     Node, SubmittedCommand, behaviour,
+    context::Handled,
     lan_guard::CheckedCommand,
     message_size::{self, MAX_MESSAGE_SIZE},
     queries::{self, CopyTarget, RecordScope, key_too_long_reply, write_error_reply},
@@ -51,6 +54,11 @@ impl Node {
     }
 
     fn dispatch_command(&mut self, command_id: CommandId, command: NodeCommand) {
+        let handled = self.handle_command(command_id, command);
+        self.ctx.on_command_handled(command_id, handled);
+    }
+
+    fn handle_command(&mut self, command_id: CommandId, command: NodeCommand) -> Handled {
         let ctx = &mut self.ctx;
         match command {
             NodeCommand::Get { key }
@@ -60,64 +68,64 @@ impl Node {
             | NodeCommand::Copies { key, .. }
                 if message_size::max_request_size(&key) > MAX_MESSAGE_SIZE =>
             {
-                ctx.finish_command(command_id, key_too_long_reply(&key, ""));
+                key_too_long_reply(&key, "").into()
             }
             NodeCommand::Get { key } => self.queries.get(ctx, command_id, &key),
             NodeCommand::Put { key, value, in_region } => {
                 let scope = if in_region { RecordScope::Region } else { RecordScope::Closest };
-                self.queries.put(ctx, command_id, &key, value, scope);
+                self.queries.put(ctx, command_id, &key, value, scope)
             }
             NodeCommand::Provide { key, in_region } => {
                 let scope = if in_region { RecordScope::Region } else { RecordScope::Closest };
-                self.queries.provide(ctx, command_id, &key, scope);
+                self.queries.provide(ctx, command_id, &key, scope)
             }
             NodeCommand::Providers { key } => {
                 self.peers.keep_provider_addresses(ctx, &key);
-                self.queries.find_providers(ctx, command_id, &key);
+                self.queries.find_providers(ctx, command_id, &key)
             }
             NodeCommand::Closest { key } => self.queries.find_closest(ctx, command_id, &key),
             NodeCommand::Bootstrap => self.queries.bootstrap(ctx, command_id),
             NodeCommand::Copies { key, kind, interval, needs_reachable } => {
-                self.queries.start_copy_check(ctx, command_id, CopyTarget { key, kind, needs_reachable }, interval);
+                self.queries.start_copy_check(ctx, command_id, CopyTarget { key, kind, needs_reachable }, interval)
             }
-            NodeCommand::StopCopies => self.queries.stop_copy_checks(ctx, command_id),
+            NodeCommand::StopCopies => self.queries.stop_copy_checks().into(),
             NodeCommand::Reachable => match &mut self.reachability {
                 Some(reachability) => reachability.run_command(ctx, command_id),
-                None => ctx.finish_command(command_id, not_checked_reply("demo nodes do not use AutoNAT")),
+                None => not_checked_reply("demo nodes do not use AutoNAT").into(),
             },
-            NodeCommand::Pause => queries::pause(ctx, command_id),
+            NodeCommand::Pause => queries::pause(ctx).into(),
             NodeCommand::Step { steps } => self.queries.step(ctx, command_id, steps),
-            NodeCommand::Resume => self.queries.resume(ctx, command_id),
+            NodeCommand::Resume => self.queries.resume(ctx).into(),
             NodeCommand::Ask { target, query } => {
-                self.probes.start_direct_query(ctx, &self.peers, command_id, query, target);
+                self.probes.start_direct_query(ctx, &self.peers, command_id, query, target)
             }
             NodeCommand::Crawl(plan) => self.probes.start_crawl(ctx, &mut self.peers, command_id, plan),
-            NodeCommand::StopCrawl => self.probes.stop_crawl(ctx, command_id),
+            NodeCommand::StopCrawl => self.probes.stop_crawl().into(),
             NodeCommand::Dial(target) => {
-                if let Some(peer) = self.peers.dial(ctx, &mut self.routing, command_id, target) {
-                    self.probes.start_dial(ctx, &self.peers, command_id, peer);
-                }
+                let handled = match self.peers.dial(ctx, &mut self.routing, command_id, target) {
+                    ControlFlow::Break(handled) => handled,
+                    ControlFlow::Continue(peer) => self.probes.start_dial(ctx, &self.peers, command_id, peer),
+                };
                 self.readmit_ipfs_nodes();
+                handled
             }
-            NodeCommand::Add { peer, address } => self.add_peer(command_id, peer, address),
-            NodeCommand::Forget { peer } => self.forget(command_id, peer),
-            NodeCommand::Remove { key } => self.remove(command_id, &key),
-            NodeCommand::Unprovide { key } => self.unprovide(command_id, &key),
-            NodeCommand::Mode(choice) => self.set_mode(command_id, choice),
-            NodeCommand::Quorum(quorum) => self.set_quorum(command_id, quorum),
+            NodeCommand::Add { peer, address } => self.add_peer(peer, address).into(),
+            NodeCommand::Forget { peer } => self.forget(peer).into(),
+            NodeCommand::Remove { key } => self.remove(&key).into(),
+            NodeCommand::Unprovide { key } => self.unprovide(&key).into(),
+            NodeCommand::Mode(choice) => self.set_mode(choice).into(),
+            NodeCommand::Quorum(quorum) => self.set_quorum(quorum).into(),
         }
     }
 
-    fn add_peer(&mut self, command_id: CommandId, peer: PeerId, address: Option<Multiaddr>) {
+    fn add_peer(&mut self, peer: PeerId, address: Option<Multiaddr>) -> CommandReply {
         if peer == self.ctx.local_peer_id {
-            self.ctx.finish_command(command_id, CommandReply::failed("a node is never added to its own routing table"));
-            return;
+            return CommandReply::failed("a node is never added to its own routing table");
         }
 
         let Some(address) = address else {
             let message = Message::from(peer) + " is not a demo node; use `add PEER MULTIADDR`";
-            self.ctx.finish_command(command_id, CommandReply::failed(message));
-            return;
+            return CommandReply::failed(message);
         };
         self.peers.on_added_by_user(peer);
         self.readmit_ipfs_nodes();
@@ -134,7 +142,7 @@ impl Node {
         self.routing.report(&mut self.ctx);
 
         let peer = Message::from(peer);
-        let answer = match update {
+        match update {
             RoutingUpdate::Success => CommandReply::ok(peer + " is in the routing table"),
             RoutingUpdate::Pending => CommandReply::ok(
                 peer + " is pending: its bucket is full, so the bucket's least recently connected peer is being dialed",
@@ -142,34 +150,26 @@ impl Node {
             RoutingUpdate::Failed => CommandReply::failed(
                 peer + " was not added: its bucket is full, and only a connected peer can wait for a slot; make room with `forget PEER`",
             ),
-        };
-        self.ctx.finish_command(command_id, answer);
+        }
     }
 
-    fn forget(&mut self, command_id: CommandId, peer: PeerId) {
+    fn forget(&mut self, peer: PeerId) -> CommandReply {
         let Some(entry) = self.ctx.kad().remove_peer(&peer) else {
-            self.ctx
-                .finish_command(command_id, CommandReply::failed(Message::from(peer) + " is not in the routing table"));
-            return;
+            return CommandReply::failed(Message::from(peer) + " is not in the routing table");
         };
 
         self.routing.clear_pending(&self.ctx, peer);
         self.peers.forget(&mut self.ctx, peer, entry.node.value.into_vec());
         self.routing.emit_change(&mut self.ctx, peer, Change::Removed, Some(ChangeCause::Forgotten));
         self.routing.flush(&mut self.ctx);
-        self.ctx
-            .finish_command(command_id, CommandReply::ok(Message::from("removed ") + peer + " from the routing table"));
+        CommandReply::ok(Message::from("removed ") + peer + " from the routing table")
     }
 
-    fn remove(&mut self, command_id: CommandId, key: &Key) {
+    fn remove(&mut self, key: &Key) -> CommandReply {
         let store = self.ctx.kad().store_mut();
         let kad_key = record_key(key);
         if store.value_bytes(key).is_none() {
-            self.ctx.finish_command(
-                command_id,
-                CommandReply::unknown_key(key, format!("remove {}: not in this node's store", display_key(key))),
-            );
-            return;
+            return CommandReply::unknown_key(key, format!("remove {}: not in this node's store", display_key(key)));
         }
 
         store.remove(&kad_key);
@@ -178,15 +178,14 @@ impl Node {
             "remove {}: removed from this node's store; copies on other peers remain until they expire",
             display_key(key)
         );
-        self.ctx.finish_command(command_id, write_error.unwrap_or_else(|| CommandReply::ok(text)));
+        write_error.unwrap_or_else(|| CommandReply::ok(text))
     }
 
-    fn unprovide(&mut self, command_id: CommandId, key: &Key) {
+    fn unprovide(&mut self, key: &Key) -> CommandReply {
         let kad_key = record_key(key);
         if !self.ctx.kad().store_mut().is_provided(&kad_key) {
             let text = format!("unprovide {}: this node does not provide it", display_key(key));
-            self.ctx.finish_command(command_id, CommandReply::unknown_key(key, text));
-            return;
+            return CommandReply::unknown_key(key, text);
         }
 
         self.ctx.kad().stop_providing(&kad_key);
@@ -196,21 +195,20 @@ impl Node {
             "unprovide {}: no longer announced; provider records on other peers remain until they expire",
             display_key(key)
         );
-        self.ctx.finish_command(command_id, write_error.unwrap_or_else(|| CommandReply::ok(text)));
+        write_error.unwrap_or_else(|| CommandReply::ok(text))
     }
 
-    fn set_quorum(&mut self, command_id: CommandId, quorum: Quorum) {
+    fn set_quorum(&mut self, quorum: Quorum) -> CommandReply {
         let k = self.ctx.config.k;
         if let Quorum::N(required) = quorum
             && required.get() > k
         {
             let text = format!("quorum {quorum} cannot be reached: a value is stored on at most k = {k} peers");
-            self.ctx.finish_command(command_id, CommandReply::failed(text));
-            return;
+            return CommandReply::failed(text);
         }
         self.queries.quorum = quorum;
         self.ctx.emit(Event::QuorumChanged { quorum });
-        self.ctx.finish_command(command_id, CommandReply::ok(format!("quorum is now {quorum}")));
+        CommandReply::ok(format!("quorum is now {quorum}"))
     }
 
     /// Switches to the chosen mode. Returns the effective mode, which for `Auto` depends on the external addresses.
@@ -223,7 +221,7 @@ impl Node {
         mode
     }
 
-    fn set_mode(&mut self, command_id: CommandId, choice: ModeChoice) {
+    fn set_mode(&mut self, choice: ModeChoice) -> CommandReply {
         let mode = self.apply_mode(choice);
         let text = match choice {
             ModeChoice::Auto => format!(
@@ -232,6 +230,6 @@ impl Node {
             ),
             _ => format!("mode is {mode}"),
         };
-        self.ctx.finish_command(command_id, CommandReply::ok(text));
+        CommandReply::ok(text)
     }
 }

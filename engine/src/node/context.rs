@@ -14,6 +14,20 @@ use crate::{
     event::{CommandId, CommandReply, Event, RELAY_HINT, Warning},
 };
 
+/// What has become of a command when its handler returns. Scripts wait for every command, so none may be forgotten.
+#[must_use]
+pub(super) enum Handled {
+    Finished(Box<CommandReply>),
+    /// A part of the node has kept the command's ID, and reports the result later.
+    Running,
+}
+
+impl From<CommandReply> for Handled {
+    fn from(answer: CommandReply) -> Self {
+        Self::Finished(Box::new(answer))
+    }
+}
+
 /// The state that every part of a node may use.
 pub(super) struct Context {
     pub(super) config: Config,
@@ -121,6 +135,12 @@ impl Context {
 
     pub(super) fn warn(&mut self, warning: Warning) {
         self.emit(Event::Notice { warning });
+    }
+
+    pub(super) fn on_command_handled(&mut self, command_id: CommandId, handled: Handled) {
+        if let Handled::Finished(answer) = handled {
+            self.finish_command(command_id, *answer);
+        }
     }
 
     /// Reports the result of a command that has not started a query.

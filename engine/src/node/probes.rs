@@ -31,7 +31,7 @@ use libp2p::identity::Keypair;
 use tokio::{sync::mpsc, task::JoinSet};
 
 use super::{
-    context::Context,
+    context::{Context, Handled},
     peers::{ConnectionStatus, Peers, SourcedAddress, dial_failure_reply},
     statistics::Statistic,
     transport::DialLog,
@@ -205,7 +205,7 @@ impl Probes {
         command_id: CommandId,
         query: DirectQuery,
         target: DialTarget,
-    ) {
+    ) -> Handled {
         let peer = target.peer();
         let quic = ctx.config.security.quic_support();
         let route = match (target, peer) {
@@ -218,8 +218,7 @@ impl Probes {
             }
             (DialTarget::Address(_), _) => {
                 let text = "a relay address must have the form ADDRESS/p2p/RELAY/p2p-circuit/p2p/PEER";
-                ctx.finish_command(command_id, CommandReply::failed(text));
-                return;
+                return CommandReply::failed(text).into();
             }
         };
 
@@ -229,8 +228,7 @@ impl Probes {
             {
                 ctx.emit(event);
             }
-            ctx.finish_command(command_id, answer);
-            return;
+            return answer.into();
         }
 
         let typed_addresses = match &route {
@@ -246,13 +244,21 @@ impl Probes {
             let answer = requester.run(query).await;
             Event::CommandFinished { command_id, answer }
         });
+        Handled::Running
     }
 
     /// Starts a `dial` command for a peer that is given by its ID alone.
-    pub(super) fn start_dial(&mut self, ctx: &mut Context, peers: &Peers, command_id: CommandId, peer: PeerId) {
+    pub(super) fn start_dial(
+        &mut self,
+        ctx: &mut Context,
+        peers: &Peers,
+        command_id: CommandId,
+        peer: PeerId,
+    ) -> Handled {
         let search = PeerSearch { uses_relays: false, ..self.new_search(ctx, peers, peer) };
         self.dials.insert(command_id);
         self.spawn(async move { Event::CommandFinished { command_id, answer: search_and_dial(&search).await } });
+        Handled::Running
     }
 
     fn new_search(&self, ctx: &mut Context, peers: &Peers, peer: PeerId) -> PeerSearch {

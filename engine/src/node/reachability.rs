@@ -14,7 +14,7 @@ use tokio::time::Instant;
 
 use super::{
     behaviour::{DIAL_REQUEST_PROTOCOL, DialBack},
-    context::Context,
+    context::{Context, Handled},
     peers::Peers,
     timing::{lenient_timeout, sleep_until_some},
     transport::{is_dns_name, look_up_own_name},
@@ -183,7 +183,7 @@ impl ReachabilityChecks {
     }
 
     /// Runs the `reachable` command. If a check is running, the command gets its result.
-    pub(super) fn run_command(&mut self, ctx: &mut Context, command_id: CommandId) {
+    pub(super) fn run_command(&mut self, ctx: &mut Context, command_id: CommandId) -> Handled {
         let no_server = "no connected peer offers AutoNAT v2 (Kubo does, kadscope does not). Connect to one with `dial` \
                          or `bootstrap`";
         let no_address = "this node has no public address. If your router forwards a port, announce it with --external";
@@ -197,13 +197,13 @@ impl ReachabilityChecks {
             _ => {
                 self.commands.push(command_id);
                 self.start(ctx);
-                return;
+                return Handled::Running;
             }
         };
         if self.running.is_none() {
             self.set_results(ctx, Check::new(&self.addresses).into_results());
         }
-        ctx.finish_command(command_id, not_checked_reply(reason));
+        not_checked_reply(reason).into()
     }
 
     /// Returns the event that reports the latest results, if there are any.

@@ -1,5 +1,7 @@
 //! The `dial` command and the handling of failed dials, including dials that lead back to this node.
 
+use std::ops::ControlFlow;
+
 use kadscope_tap::reason;
 use libp2p::swarm::{
     ConnectionId, DialError,
@@ -18,7 +20,7 @@ use crate::{
     event::{CommandId, CommandReply, describe_dial_failure},
     format::Message,
     node::{
-        context::Context,
+        context::{Context, Handled},
         listeners::{Listeners, has_reached_itself, is_own_address},
         log_target,
         routing::Routing,
@@ -28,22 +30,20 @@ use crate::{
 };
 
 impl Peers {
-    /// Runs the `dial` command. Returns the peer if it is given by its ID alone, and has yet to be searched for.
-    #[must_use]
+    /// Runs the `dial` command. Continues with the peer if it is given by its ID alone, and has yet to be searched for.
     pub(in crate::node) fn dial(
         &mut self,
         ctx: &mut Context,
         routing: &mut Routing,
         command_id: CommandId,
         target: DialTarget,
-    ) -> Option<PeerId> {
+    ) -> ControlFlow<Handled, PeerId> {
         let refusal = match &target {
             DialTarget::Address(address) => self_dial_failure(ctx, address),
             DialTarget::Peer(peer) => (*peer == ctx.local_peer_id).then_some(Failure::Ourselves),
         };
         if let Some(failure) = refusal {
-            ctx.finish_command(command_id, dial_failure_reply(&failure));
-            return None;
+            return ControlFlow::Break(dial_failure_reply(&failure).into());
         }
 
         if let Some(peer) = target.peer()
@@ -54,20 +54,19 @@ impl Peers {
                 routing.flush(ctx);
             }
             self.keep_dialed_peer(ctx, peer);
-            ctx.finish_command(command_id, CommandReply::ok(Message::from("already connected to ") + peer));
-            return None;
+            return ControlFlow::Break(CommandReply::ok(Message::from("already connected to ") + peer).into());
         }
 
         let address = match target {
             DialTarget::Address(address) => address,
-            DialTarget::Peer(peer) => return Some(peer),
+            DialTarget::Peer(peer) => return ControlFlow::Continue(peer),
         };
         info!(target: log_target::DIAL, node = %ctx.local_peer_id, address = address.to_string(), "dialing for a command");
         if let Some(peer) = peer_id_from_address(&address) {
             ctx.emit(NodeEvent::PeerDiscovered { peer, via: Via::Dial, addresses: vec![address.clone()] });
         }
         self.start_dial(ctx, DialWaiter::Command(command_id), dial_options(address));
-        None
+        ControlFlow::Break(Handled::Running)
     }
 
     /// Dials some addresses of a peer that a `dial` command is searching for.

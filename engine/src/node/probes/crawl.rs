@@ -14,7 +14,11 @@ use crate::{
         CommandId, CommandReply, CrawlCounts, CrawlEnd, CrawlPlan, CrawlSummary, Event, ReplyDetail,
         verdict::OutcomeCode,
     },
-    node::{context::Context, host::open_files, peers::Peers},
+    node::{
+        context::{Context, Handled},
+        host::open_files,
+        peers::Peers,
+    },
 };
 use crawler::Crawler;
 use frontier::Frontier;
@@ -38,19 +42,14 @@ impl Probes {
         peers: &mut Peers,
         command_id: CommandId,
         plan: CrawlPlan,
-    ) {
+    ) -> Handled {
         if self.crawl.is_some() {
-            ctx.finish_command(
-                command_id,
-                CommandReply::failed("a crawl is already running; stop it with `crawl off`"),
-            );
-            return;
+            return CommandReply::failed("a crawl is already running; stop it with `crawl off`").into();
         }
 
         let frontier = initial_frontier(ctx, peers, plan.limit);
         if frontier.counts.discovered == 0 {
-            ctx.finish_command(command_id, CommandReply::no_peers("crawl", None));
-            return;
+            return CommandReply::no_peers("crawl", None).into();
         }
 
         let crawler = Crawler::new(self.new_client_config(ctx), plan, frontier);
@@ -71,19 +70,19 @@ impl Probes {
         });
         self.tasks.running.spawn(crawler.run(stop_rx, emit));
         ctx.emit(Event::CrawlStarted(plan));
+        Handled::Running
     }
 
     /// Stops the running crawl, which then finishes immediately with the results that it has so far.
-    pub(in crate::node) fn stop_crawl(&mut self, ctx: &mut Context, command_id: CommandId) {
+    pub(in crate::node) fn stop_crawl(&mut self) -> CommandReply {
         let stop_tx = self.crawl.as_mut().and_then(|crawl| crawl.stop_tx.take());
         let Some(stop_tx) = stop_tx else {
-            ctx.finish_command(command_id, CommandReply::failed("no crawl is running; start one with `crawl`"));
-            return;
+            return CommandReply::failed("no crawl is running; start one with `crawl`");
         };
 
         // The crawl may have finished in the meantime.
         let _ = stop_tx.send(());
-        ctx.finish_command(command_id, CommandReply::ok("stopping the crawl"));
+        CommandReply::ok("stopping the crawl")
     }
 
     /// Aborts the running crawl after the last observer has left, and returns the ID of its command.

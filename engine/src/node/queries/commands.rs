@@ -11,7 +11,7 @@ use crate::{
     dht::{Key, SignedValue, name::display_key, truncate_chars},
     event::{CommandId, CommandReply, RecordName, Warning, verdict::OutcomeCode},
     node::{
-        context::Context,
+        context::{Context, Handled},
         message_size::{self, MAX_MESSAGE_SIZE},
         store::{Store, record_key},
     },
@@ -22,6 +22,14 @@ use crate::{
 const MAX_QUERIES: usize = 1_000;
 /// A refusal quotes this much of its command, which is enough for the key.
 const MAX_QUOTED_CHARS: usize = 120;
+
+type StartResult = Result<QueryId, Box<CommandReply>>;
+
+impl From<StartResult> for Handled {
+    fn from(started: StartResult) -> Self {
+        started.map_or_else(Self::Finished, |_| Self::Running)
+    }
+}
 
 impl Queries {
     /// Returns the result of a command whose query would exceed the limit.
@@ -47,32 +55,26 @@ impl Queries {
         }
     }
 
-    /// Starts the query for a command. If that fails, the command is finished with an error and `None` is returned.
+    /// Starts the query for a command, or returns the command's result if that fails.
     pub(super) fn start_command_query(
         &mut self,
         ctx: &mut Context,
         command_id: CommandId,
-        start: impl FnOnce(&mut kad::Behaviour<Store>) -> Result<QueryId, Box<CommandReply>>,
-    ) -> Option<QueryId> {
-        match ctx.kademlia_mut().start_query(start) {
-            Ok(id) => {
-                self.commands.on_query_created(id, command_id);
-                Some(id)
-            }
-            Err(answer) => {
-                ctx.finish_command(command_id, *answer);
-                None
-            }
-        }
+        start: impl FnOnce(&mut kad::Behaviour<Store>) -> StartResult,
+    ) -> StartResult {
+        let id = ctx.kademlia_mut().start_query(start)?;
+        self.commands.on_query_created(id, command_id);
+        Ok(id)
     }
 
-    pub(in crate::node) fn get(&mut self, ctx: &mut Context, command_id: CommandId, key: &Key) {
+    pub(in crate::node) fn get(&mut self, ctx: &mut Context, command_id: CommandId, key: &Key) -> Handled {
         let started = self.start_command_query(ctx, command_id, |kad| Ok(kad.get_record(record_key(key))));
         if ctx.kad().store_mut().is_versioned(key.bytes())
-            && let Some(id) = started
+            && let Ok(id) = started
         {
             self.version_checks.collect_copies(id, key);
         }
+        started.into()
     }
 
     pub(in crate::node) fn put(
@@ -82,16 +84,15 @@ impl Queries {
         key: &Key,
         value: Vec<u8>,
         scope: RecordScope,
-    ) {
+    ) -> Handled {
         if let Some(rejection) = check_put(ctx, key, &value) {
-            ctx.finish_command(command_id, rejection);
-            return;
+            return rejection.into();
         }
 
         if ctx.config.record_rules.requires_ipns_check(key.bytes()) {
             let check = IpnsCheck { command_id, scope, key: key.clone(), ours: value, found: Vec::new() };
             self.start_ipns_check(ctx, check);
-            return;
+            return Handled::Running;
         }
 
         if ctx.config.policy.is_simulated
@@ -99,7 +100,7 @@ impl Queries {
         {
             ctx.warn(Warning::UncheckedRecord(signed.describe(Some(time_of_day::now()))));
         }
-        self.put_record(ctx, command_id, key, value, scope);
+        self.put_record(ctx, command_id, key, value, scope)
     }
 
     /// Stores a value locally and on the closest peers.
@@ -110,7 +111,7 @@ impl Queries {
         key: &Key,
         value: Vec<u8>,
         scope: RecordScope,
-    ) {
+    ) -> Handled {
         let record = Record::new(record_key(key), value.clone());
         // The store also limits the size of values, but any value that fits into a message is below that limit. The
         // error therefore mentions only the number of values.
@@ -122,7 +123,7 @@ impl Queries {
         let started = self.start_command_query(ctx, command_id, |kad| {
             kad.put_record(record, Quorum::All).map_err(|_| store_error_reply(kad, "put", key, &limit))
         });
-        let Some(id) = started else { return };
+        let Ok(id) = started else { return started.into() };
 
         if let Some(upkeep) = &mut self.upkeep {
             upkeep.on_command(id, &RecordName::value(key.clone()));
@@ -131,9 +132,16 @@ impl Queries {
             self.start_region_job(id, key, RegionRecord::Value(value.clone()));
         }
         self.follow_ups.insert(id, FollowUp::Store(StoredValue::new(key.clone(), value)));
+        Handled::Running
     }
 
-    pub(in crate::node) fn provide(&mut self, ctx: &mut Context, command_id: CommandId, key: &Key, scope: RecordScope) {
+    pub(in crate::node) fn provide(
+        &mut self,
+        ctx: &mut Context,
+        command_id: CommandId,
+        key: &Key,
+        scope: RecordScope,
+    ) -> Handled {
         if ctx.swarm.external_addresses().next().is_none() {
             ctx.warn(Warning::NoAddress);
         }
@@ -143,7 +151,7 @@ impl Queries {
         let started = self.start_command_query(ctx, command_id, |kad| {
             kad.start_providing(record_key(key)).map_err(|_| store_error_reply(kad, "provide", key, &limit))
         });
-        let Some(id) = started else { return };
+        let Ok(id) = started else { return started.into() };
 
         if let Some(upkeep) = &mut self.upkeep {
             upkeep.on_command(id, &RecordName::provider(key.clone()));
@@ -151,22 +159,24 @@ impl Queries {
         if scope == RecordScope::Region {
             self.start_region_job(id, key, RegionRecord::Provider);
         }
+        Handled::Running
     }
 
-    pub(in crate::node) fn find_providers(&mut self, ctx: &mut Context, command_id: CommandId, key: &Key) {
-        self.start_command_query(ctx, command_id, |kad| Ok(kad.get_providers(record_key(key))));
+    pub(in crate::node) fn find_providers(&mut self, ctx: &mut Context, command_id: CommandId, key: &Key) -> Handled {
+        self.start_command_query(ctx, command_id, |kad| Ok(kad.get_providers(record_key(key)))).into()
     }
 
-    pub(in crate::node) fn find_closest(&mut self, ctx: &mut Context, command_id: CommandId, key: &Key) {
+    pub(in crate::node) fn find_closest(&mut self, ctx: &mut Context, command_id: CommandId, key: &Key) -> Handled {
         let key = key.bytes().to_vec();
         let k = ctx.k();
-        self.start_command_query(ctx, command_id, |kad| Ok(kad.get_n_closest_peers(key, k)));
+        self.start_command_query(ctx, command_id, |kad| Ok(kad.get_n_closest_peers(key, k))).into()
     }
 
-    pub(in crate::node) fn bootstrap(&mut self, ctx: &mut Context, command_id: CommandId) {
+    pub(in crate::node) fn bootstrap(&mut self, ctx: &mut Context, command_id: CommandId) -> Handled {
         self.start_command_query(ctx, command_id, |kad| {
             kad.bootstrap().map_err(|_| CommandReply::no_peers("bootstrap", None).into())
-        });
+        })
+        .into()
     }
 }
 

@@ -21,7 +21,7 @@ use crate::{
     event::{CommandId, CommandReply, CopyReport, Event, PeerCopy, RecordKind},
     format::pluralize,
     node::{
-        context::Context,
+        context::{Context, Handled},
         log_target,
         peers::Peers,
         probes::{Exchange, Probes, Requester},
@@ -147,7 +147,7 @@ impl Queries {
         command_id: CommandId,
         target: CopyTarget,
         interval: Option<Duration>,
-    ) {
+    ) -> Handled {
         if interval.is_some() {
             self.copy_checks
                 .repeated
@@ -156,16 +156,14 @@ impl Queries {
                 let text = format!(
                     "{MAX_REPEATED_CHECKS} keys are already being checked periodically; run `copies off` first"
                 );
-                ctx.finish_command(command_id, CommandReply::failed(text));
-                return;
+                return CommandReply::failed(text).into();
             }
         }
 
         let key = target.key.bytes().to_vec();
         let k = ctx.k();
-        let Some(id) = self.start_command_query(ctx, command_id, |kad| Ok(kad.get_n_closest_peers(key, k))) else {
-            return;
-        };
+        let started = self.start_command_query(ctx, command_id, |kad| Ok(kad.get_n_closest_peers(key, k)));
+        let Ok(id) = started else { return started.into() };
         if let Some(interval) = interval {
             self.copy_checks.repeated.push(RepeatedCheck {
                 target: target.clone(),
@@ -174,6 +172,7 @@ impl Queries {
             });
         }
         self.follow_ups.insert(id, FollowUp::Copies(CopyRound::new(target)));
+        Handled::Running
     }
 
     /// Starts the next round, unless no observer is set, queries are paused, or the last round is still running.
@@ -198,15 +197,14 @@ impl Queries {
         self.start_internal_query(ctx, FollowUp::Copies(CopyRound::new(target)), |kad| kad.get_n_closest_peers(key, k));
     }
 
-    pub(in crate::node) fn stop_copy_checks(&mut self, ctx: &mut Context, command_id: CommandId) {
+    pub(in crate::node) fn stop_copy_checks(&mut self) -> CommandReply {
         let stopped = std::mem::take(&mut self.copy_checks.repeated);
-        let answer = match stopped.len() {
+        match stopped.len() {
             0 => CommandReply::failed(
                 "no key is being checked periodically; start a check with `copies KEY --every 30s`",
             ),
             count => CommandReply::ok(format!("stopped the repeated checks for {}", pluralize(count, "key"))),
-        };
-        ctx.finish_command(command_id, answer);
+        }
     }
 
     /// Sends a request to each peer that the lookup found. Returns those peers.

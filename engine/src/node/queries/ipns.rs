@@ -39,13 +39,14 @@ impl Queries {
     /// Publishes the checked record, or reports why it must not be published.
     pub(super) fn finish_ipns_check(&mut self, ctx: &mut Context, check: IpnsCheck) {
         let IpnsCheck { command_id, scope, key, ours, found } = check;
-        match objection(ctx, &key, &ours, found.iter().map(Vec::as_slice)) {
+        let handled = match objection(ctx, &key, &ours, found.iter().map(Vec::as_slice)) {
             None => self.put_record(ctx, command_id, &key, ours, scope),
             Some(reason) => {
                 let text = format!("put {}: nothing sent: {reason}", display_key(&key));
-                ctx.finish_command(command_id, CommandReply::new(OutcomeCode::Refused, text));
+                CommandReply::new(OutcomeCode::Refused, text).into()
             }
-        }
+        };
+        ctx.on_command_handled(command_id, handled);
     }
 }
 

@@ -8,7 +8,7 @@ use super::*;
 use crate::{
     dht::Failure,
     event::CommandId,
-    node::{Observer, kademlia::Step},
+    node::{Observer, context::Handled, kademlia::Step},
     testing::outbound_rpc,
 };
 
@@ -45,7 +45,8 @@ impl Fixture {
     /// Runs a `put` command up to the start of its query.
     fn start_put(&mut self, value_len: usize, scope: RecordScope) -> kad::QueryId {
         let key = Key::new("k");
-        self.queries.put(&mut self.ctx, COMMAND_ID, &key, vec![0; value_len], scope);
+        let handled = self.queries.put(&mut self.ctx, COMMAND_ID, &key, vec![0; value_len], scope);
+        assert!(matches!(handled, Handled::Running), "the command has finished at once");
         let id = self.pending_follow_up();
         self.queries.on_query_started(&mut self.ctx, id, Kind::Put, key, Vec::new());
         id
