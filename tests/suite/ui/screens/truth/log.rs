@@ -90,6 +90,9 @@ fn compare_regular(world: &World, network: &Network) -> Comparison {
 }
 
 fn is_request_true(request: &Request, query: &Query, network: &Network) -> bool {
+    if !network.has_recorded(&request.to) {
+        return true;
+    }
     let history = || history(network, &request.to, &query.key).into_iter();
     match &request.response {
         Response::Stored => history().any(|held| Some(held.digest()) == query.sent_digest),

@@ -238,6 +238,11 @@ impl Network {
         join_all(puts).await;
     }
 
+    /// Returns `false` for a scripted peer, which has no store.
+    pub(super) fn has_recorded(&self, node: &PeerId) -> bool {
+        self.names.get(node).is_some_and(|name| self.identities.contains_key(name))
+    }
+
     /// Returns the events in which a regular node has reported a value in its store, in all of its runs.
     pub(super) fn stored_values(&self, node: &PeerId) -> Vec<Value> {
         let prefix = format!("{}-", self.names[node]);
