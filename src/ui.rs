@@ -7,6 +7,7 @@
 //! The `typing` module handles text input, `lists` provides the rows of each pane, and `selection` moves through them.
 
 pub mod action;
+mod chart;
 pub mod lists;
 mod navigation;
 mod page;
@@ -33,7 +34,7 @@ pub use page::{OpenPage, Page, Topic};
 pub use panes::{LookupView, Pane, View};
 pub use player::script::{CaptionParts, Progress, Script};
 pub use prompt::Prompt;
-pub use scroll::{ScrollArea, ScrollOffsets};
+pub use scroll::{ChartScroll, ChartStatus, ScrollArea, ScrollOffsets};
 pub use shown_record::ShownRecord;
 pub use source::Source;
 
@@ -234,6 +235,7 @@ impl Ui {
             AppAction::OpenPage(page) => self.navigation.push_page(page.into()),
             AppAction::ClampScroll { max_scroll } => self.navigation.clamp_scroll(max_scroll),
             AppAction::ClampAreaScroll(limits) => self.navigation.scroll.clamp_to(limits),
+            AppAction::ReportChart(status) => self.on_chart_reported(status),
             AppAction::ReportLayout { has_tabs } => self.navigation.set_tabs(has_tabs),
             AppAction::SetReviewPosition(position) => self.review_position = position,
             AppAction::ConfirmCopy => self.confirm_copy(),
@@ -277,6 +279,9 @@ impl Ui {
         ) {
             self.navigation.scroll = ScrollOffsets::default();
         }
+        if matches!(action, Action::Submit | Action::Step | Action::Back) {
+            self.navigation.chart_scroll = None;
+        }
         // The `?` overlay stays open while the user navigates or steps a query. Esc closes it in `go_back`.
         let was_explaining = self.navigation.is_explaining;
         self.navigation.is_explaining &= matches!(
@@ -316,7 +321,7 @@ impl Ui {
             Action::SelectLast => self.move_selection(Movement::Last, state, demo),
             Action::Open => return self.open_selection(state, demo),
             Action::Back => self.go_back(confirmed, state),
-            Action::ToggleZoom => self.navigation.is_zoomed = !self.navigation.is_zoomed,
+            Action::ToggleZoom => self.toggle_zoom(),
             Action::NextView if self.navigation.pane == Pane::Nodes && self.navigation.pages.is_empty() => {
                 self.navigation.nodes.view = self.navigation.nodes.view.next(state, demo);
             }
@@ -359,6 +364,9 @@ impl Ui {
     }
 
     fn move_page(&mut self, pages: i32, state: &State, demo: &DemoNetwork) -> Option<Effect> {
+        if self.page_chart(pages) {
+            return None;
+        }
         if self.is_presenting() && self.navigation.focus.is_at_prompt() {
             let direction = if pages > 0 { SeekDirection::Forward } else { SeekDirection::Backward };
             return self.turn_slide(direction, state, demo);

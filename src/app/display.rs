@@ -203,6 +203,7 @@ impl DisplayState {
         self.apply(ui, AppAction::ClampScroll { max_scroll: self.drawn.max_scroll });
         self.apply(ui, AppAction::ReportLayout { has_tabs: self.drawn.has_tabs });
         self.apply(ui, AppAction::ClampAreaScroll(self.drawn.scroll_limits));
+        self.apply(ui, AppAction::ReportChart(self.drawn.chart));
         Ok(())
     }
 }

@@ -562,7 +562,7 @@ pub static BINDINGS: &[Binding] = &[
     },
     Binding {
         keys: "PageUp PageDown",
-        description: "move up or down ten rows; at the prompt, retrace a script's steps; with --present, also advance a script or recording",
+        description: "move up or down ten rows; at the prompt, retrace a script's steps or scroll the chart; with --present, also advance a script or recording",
         scope: Scope::EmptyLine,
         condition: Precondition::Always,
         hint: None,

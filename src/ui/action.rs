@@ -3,7 +3,7 @@
 
 use tui_input::InputRequest;
 
-use super::{Page, Pane, Row, ScrollOffsets, Source, View, status_message::StatusMessage};
+use super::{ChartStatus, Page, Pane, Row, ScrollOffsets, Source, View, status_message::StatusMessage};
 use crate::script::Outline;
 use kadscope_engine::{
     command::Command,
@@ -122,6 +122,8 @@ pub enum AppAction {
     ClampScroll { max_scroll: u16 },
     /// Limit the scroll offset of each area to the maximum that the last frame could show.
     ClampAreaScroll(ScrollOffsets),
+    /// Report whether the last frame had the chart.
+    ReportChart(ChartStatus),
     /// Report whether the last frame showed one pane at a time.
     ReportLayout { has_tabs: bool },
     /// Report that a clipboard program has accepted the text that was copied last.

@@ -10,7 +10,7 @@ use kadscope_engine::event::CommandId;
 use std::collections::HashMap;
 
 use super::{
-    LookupView, OpenPage, Page, Pane, Row, ScrollArea, ScrollOffsets, Sort, Topic, Ui,
+    ChartScroll, ChartStatus, LookupView, OpenPage, Page, Pane, Row, ScrollArea, ScrollOffsets, Sort, Topic, Ui,
     lists::{
         crawl_list::CrawlColumn,
         lookup::LookupColumn,
@@ -88,6 +88,8 @@ pub(super) struct Navigation {
     pub(super) orders: ListOrders,
     pub(super) requests_view: RequestsView,
     pub(super) scroll: ScrollOffsets,
+    pub(super) chart: ChartStatus,
+    pub(super) chart_scroll: Option<ChartScroll>,
     /// Whether the overlay that explains the focused pane or page is open.
     pub(super) is_explaining: bool,
     pub(super) is_zoomed: bool,

@@ -1,6 +1,8 @@
-//! The parts of the screen that have no selection, and that only the wheel scrolls.
+//! The parts of the screen that have no selection, but can be scrolled.
 
 use std::ops::{Index, IndexMut};
+
+use kadscope_engine::dht::Timestamp;
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum ScrollArea {
@@ -8,6 +10,27 @@ pub enum ScrollArea {
     Detail,
     /// The notices in the Command pane, which scroll from the newest to the oldest.
     Notices,
+}
+
+/// What the last frame has reported about the chart.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
+pub enum ChartStatus {
+    #[default]
+    Absent,
+    /// The chart would fit if the Queries pane were zoomed.
+    NeedsZoom,
+    Shown {
+        scroll_limit: usize,
+    },
+}
+
+/// The rows of the chart that the user has scrolled back to.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub struct ChartScroll {
+    /// When the user left the present. Later entries are not counted, so that they do not move the rows.
+    pub since: Timestamp,
+    /// The number of rows below the last one that is shown.
+    pub rows: usize,
 }
 
 /// A number of rows for each [`ScrollArea`].

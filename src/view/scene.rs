@@ -38,6 +38,8 @@ pub struct Scene<'a> {
     pub(super) spotlight: Option<Spotlight>,
     /// Whether every peer is shown with its ID, even if its name could stand alone.
     pub(super) shows_ids: bool,
+    /// Whether a sentence lists a lookup's closest peers, because the tree below it brackets others.
+    pub(super) names_closest: bool,
     /// Whether the frame is saved as text, which loses its styles.
     pub(super) is_text_capture: bool,
 }
@@ -53,6 +55,7 @@ impl<'a> Scene<'a> {
             hides: Hidden::new(state, demo, ui),
             spotlight: ui.spotlight(state),
             shows_ids: false,
+            names_closest: false,
             is_text_capture: false,
         }
     }

@@ -149,7 +149,7 @@ fn describe_reply(reply: Reply) -> (String, ResultKind) {
 
 /// Returns whether `request` asked this node to store a value that it had published itself. libp2p-kad acknowledges
 /// such a request, but keeps its own copy.
-pub(crate) fn returns_own_value(state: &State, request: &ReceivedRequest) -> bool {
+fn returns_own_value(state: &State, request: &ReceivedRequest) -> bool {
     let record = request.key.as_ref().and_then(|key| state.records.find_value(key));
     request.kind == RpcKind::PutValue
         && request.reply == Some(Reply::Ignored)

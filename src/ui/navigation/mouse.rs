@@ -78,6 +78,11 @@ impl Ui {
         let is_picture = self.navigation.focus == Focus::Prompt && self.shown_script().is_some();
         let is_browsing_queries = self.navigation.pane == Pane::Queries && !self.navigation.focus.is_at_prompt();
         match target {
+            ClickTarget::Pane(Pane::Queries) | ClickTarget::Lookup(..) | ClickTarget::Row(_, _, None)
+                if self.is_chart_shown() =>
+            {
+                return self.scroll_chart(rows);
+            }
             // The pointer is over the map or a figure rather than the list of queries, so there is nothing to scroll.
             ClickTarget::Pane(Pane::Queries) if !is_browsing_queries => return,
             ClickTarget::Pane(Pane::Buckets) | ClickTarget::Row(Pane::Buckets, ..) | ClickTarget::Lookup(..)
@@ -100,7 +105,7 @@ impl Ui {
             ClickTarget::Prompt | ClickTarget::CutNotice => {
                 return self.navigation.scroll.scroll_by(ScrollArea::Notices, -rows.signum());
             }
-            // A row target without a screen line is part of a chart. Neither charts nor these other targets scroll.
+            // A row target without a screen line is part of a map. Neither maps nor these other targets scroll.
             ClickTarget::Row(_, _, None)
             | ClickTarget::Lookup(..)
             | ClickTarget::Overlay

@@ -17,7 +17,7 @@ use crate::{
 use kadscope_engine::{
     dht::{PeerId, Timestamp},
     format::Message,
-    state::peers::turnover::{Turnover, TurnoverKind},
+    state::log::{Turnover, TurnoverKind},
 };
 
 const SHOWN_FOR: Duration = Duration::from_secs(30);
@@ -40,7 +40,7 @@ impl TurnoverLine {
         }
 
         let is_shown = |entry: &&Turnover| now.since(entry.at) < SHOWN_FOR && !ui.has_cleared(entry.at);
-        let mut entries = state.turnover.newest_first().take_while(is_shown).filter(|entry| !entry.kind.is_handover());
+        let mut entries = state.log.turnover().take_while(is_shown).filter(|entry| !entry.kind.is_handover());
         let &Turnover { at, peer, kind } = entries.next()?;
         let alike = entries.take_while(|entry| entry.kind == kind && at.since(entry.at) < MERGE_WINDOW);
         let peers = std::iter::once(peer).chain(alike.map(|entry| entry.peer)).collect();

@@ -53,7 +53,7 @@ pub(crate) use narration::tour_caption;
 pub(crate) use records::is_outdated;
 pub(super) use records::record_statuses;
 pub(super) use rows::highlighted_path;
-pub(crate) use status::describe_problem;
+pub(crate) use status::{describe_problem, failure_word};
 
 const MIN_SENTENCE_LINES: u16 = 2;
 /// If there is room, the sentences always get this many lines, so that the diagram does not move as they change.

@@ -36,8 +36,11 @@ mod tree;
 
 pub(crate) use current::CurrentMap;
 pub(crate) use key::KeyMap;
-pub(crate) use layout::leaves::Spacing;
-pub(crate) use leaves::{Leaves, leaf_name};
+pub(crate) use layout::{
+    lanes::{Extras, Lane},
+    widths::{LaneCount, MAX_NAMED_LEAVES, Widths},
+};
+pub(crate) use leaves::{Leaves, count_nodes};
 pub(crate) use table::{draw_empty_table, draw_own_table, draw_remote_table};
 
 use ratatui::{

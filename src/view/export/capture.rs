@@ -116,7 +116,7 @@ pub(crate) fn render_cropped(Size { width, height }: Size, draw: impl FnOnce(&mu
         let last = row.iter().rposition(|cell| !cell.symbol().trim().is_empty());
         last.map_or(0, |last| row.len().min(last + text::width(row[last].symbol())))
     };
-    let is_blank = |row: &[Cell]| row.iter().all(|cell| matches!(cell.symbol(), " " | "│" | "┃"));
+    let is_blank = |row: &[Cell]| row.iter().all(|cell| matches!(cell.symbol(), " " | "│" | "┊" | "┃"));
     let mut rows: Vec<&[Cell]> = buffer.content.chunks(usize::from(width.max(1))).collect();
     rows.dedup_by(|row, above| is_blank(row) && is_blank(above));
     rows.pop_if(|row| used_width(row) == 0);

@@ -1,8 +1,7 @@
-//! The Queries pane: the list of queries and incoming requests, and below it one lookup, the map, or both. A small
-//! real network has the chart instead.
+//! The Queries pane: the list of queries and incoming requests, and below it one lookup, the map, or both. If the
+//! chart fits, it takes their place.
 
 pub(crate) mod chart;
-mod compact;
 mod copies;
 mod hops;
 pub(crate) mod idle;
@@ -22,7 +21,7 @@ use ratatui::{
 
 use self::{chart::Chart, idle::LessonFigure, list_heights::ListHeights, rows::VisibleQueries};
 use crate::{
-    ui::{ClickTarget, LookupView, Pane, View},
+    ui::{ChartStatus, ClickTarget, LookupView, Pane, View},
     view::{
         Scene,
         diagrams::lookup,
@@ -46,6 +45,8 @@ const MIN_ZOOMED_HEIGHT_FOR_CHARTS: u16 = 24;
 /// The minimum height at which a plain divider is drawn below the lists. In a shorter area, the divider is drawn only
 /// if it carries a count of hidden rows, such as `3 more done`.
 const MIN_HEIGHT_FOR_BARE_DIVIDER: u16 = 12;
+/// In a narrower pane, the hint on the border is short, which leaves room for the legend.
+const MIN_WIDTH_FOR_LONG_HINT: u16 = 70;
 /// A key in a row is shortened to this many columns.
 const MAX_KEY_WIDTH: usize = 24;
 
@@ -55,7 +56,8 @@ pub(crate) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene, detail: Optio
     // Only the title of a pane without a query differs.
     let has_chart =
         scene.ui.followed_query(scene.state).is_none() && Chart::new(canvas, padded(inside), scene).is_some();
-    let title = title(scene, inside, detail.is_some(), has_chart);
+    let has_detail = detail.is_some();
+    let title = title(scene, inside, has_detail, has_chart);
     let inside = frame::draw(canvas, area, scene, Pane::Queries, title);
     let (legend, overflow) = match detail {
         Some(detail) => {
@@ -69,21 +71,31 @@ pub(crate) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene, detail: Optio
         }
         None => draw_contents(canvas, inside, scene),
     };
-    frame::draw_legend(canvas, area, scene, &legend, overflow);
-    if canvas.drawn.queries_figure == QueriesFigure::Chart && scene.ui.followed_query(scene.state).is_some() {
-        draw_lookup_hint(canvas, area, scene);
+    if canvas.drawn.chart == ChartStatus::Absent && !has_detail && Chart::fits_if_zoomed(canvas, padded(inside), scene)
+    {
+        canvas.drawn.chart = ChartStatus::NeedsZoom;
+    }
+
+    let hint = border_hint(canvas, area, scene);
+    let hint_width = hint.as_ref().map_or(0, |hint| to_u16(hint.width()) + 3);
+    frame::draw_legend(canvas, Rect { width: area.width.saturating_sub(hint_width), ..area }, scene, &legend, overflow);
+    if let Some(hint) = hint {
+        frame::print_on_border(canvas, area, area.right() - hint_width - 1, area.bottom() - 1, hint.spans);
     }
 }
 
-fn draw_lookup_hint(canvas: &mut Canvas, area: Rect, scene: &Scene) {
-    let key = format!("F{} ", View::Pane(Pane::Queries).function_key());
-    let hint = Line::from(vec![
-        Span::styled(key, scene.theme.strong_accent),
-        Span::styled("one lookup in detail", scene.theme.quiet),
-    ]);
-    if frame::is_framed(canvas, area) && !scene.hides.controls {
-        frame::print_on_border(canvas, area, area.right() - to_u16(hint.width()) - 4, area.bottom() - 1, hint.spans);
-    }
+/// Returns the key that leads from the chart to the lookup, or the other way.
+fn border_hint(canvas: &Canvas, area: Rect, scene: &Scene) -> Option<Line<'static>> {
+    let lookup_key = || format!("F{} ", View::Pane(Pane::Queries).function_key());
+    let (key, purpose) = match canvas.drawn.chart {
+        _ if !frame::is_framed(canvas, area) || scene.hides.controls => return None,
+        ChartStatus::Absent => return None,
+        ChartStatus::NeedsZoom => ("+ ".to_owned(), "chart"),
+        ChartStatus::Shown { .. } if scene.ui.followed_query(scene.state).is_none() => return None,
+        ChartStatus::Shown { .. } if area.width < MIN_WIDTH_FOR_LONG_HINT => (lookup_key(), "details"),
+        ChartStatus::Shown { .. } => (lookup_key(), "one lookup in detail"),
+    };
+    Some(Line::from(vec![Span::styled(key, scene.theme.strong_accent), Span::styled(purpose, scene.theme.quiet)]))
 }
 
 fn title(scene: &Scene, inside: Rect, has_detail: bool, has_chart: bool) -> Vec<Part> {
@@ -169,9 +181,6 @@ pub(crate) fn draw_contents(canvas: &mut Canvas, area: Rect, scene: &Scene) -> (
     };
 
     let (top, map_area) = split_top(area, lookup_map::lookup_height(scene, area, canvas.frame.area()));
-    if map_area.is_empty() && compact::fits(scene, area, canvas.frame.area(), query) {
-        return (compact::draw(canvas, area, scene, query), Overflow::default());
-    }
     if map_area.is_empty()
         && let Some(legend) = outdated::replace_lookup(canvas, area, scene, query)
     {

@@ -12,7 +12,7 @@ use ratatui::{
 
 use super::layout::Layout;
 use crate::{
-    ui::{ClickTarget, ScrollOffsets},
+    ui::{ChartStatus, ClickTarget, ScrollOffsets},
     view::Theme,
 };
 
@@ -30,6 +30,7 @@ pub struct FrameInfo {
     /// Whether the window is so small that the panes are tabs.
     pub has_tabs: bool,
     pub queries_figure: QueriesFigure,
+    pub chart: ChartStatus,
 }
 
 /// What stands for the followed query in the Queries pane.

@@ -50,7 +50,7 @@ use kadscope_engine::{
         Bucket, Cause, Change, Direction, Entry, Failure, Key, Kind, Multiaddr, NodeEvent, Outcome, PeerId, Phase,
         Position, QueryId, Reply, RoutingChange, Rpc, RpcKind, SessionInfo, Timestamp, Via, short_id,
     },
-    event::{Event, RecordKind},
+    event::{Event, RecordKind, StoreOutcome},
     replay::PlaybackState,
     state::{DemoNetwork, State, demo::LifecycleState},
 };
@@ -120,6 +120,7 @@ static FIXTURES: LazyLock<Vec<Fixture>> = LazyLock::new(|| {
         ((120, 40), main_screen::worlds()),
         ((120, 40), maps::worlds()),
         ((120, 40), scripts::worlds()),
+        ((160, 45), chart::worlds_with_piles()),
         ((160, 48), lookups::worlds()),
         ((160, 48), records::worlds()),
         ((160, 48), crawl::worlds()),

@@ -87,15 +87,16 @@ pub(super) fn chart() -> Explanation {
     Explanation {
         title: "Reading the chart",
         answer: Answer::new(
-            "Each line is a node, and each arrow is one request.",
+            "Each line is a node, or a pile of them, and each arrow is one request.",
             "Time runs downward. In the tree above, right is closer to the key.",
         ),
         notes: vec![
+            "A peer without the value suggests closer ones, which the next hop asks. Requests are never forwarded.",
             "An arrow ends in ■ if it stored or found a value, and in × if it failed. It is dashed while it waits.",
             "You see only the requests to and from your node. A mark without an arrow is a change that another node has caused.",
-            "Gray rows are about other keys.",
+            "Gray titles are about other keys, and gray leaves may be out of date.",
         ],
-        keys: &[("F4", "one lookup in detail")],
+        keys: &[("F4", "one lookup in detail"), ("PageUp", "earlier rows")],
     }
 }
 

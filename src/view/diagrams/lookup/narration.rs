@@ -338,8 +338,8 @@ fn recipients_phrase(scene: &Scene, query: &Query, lookup: &Lookup, count: usize
     match lookup.closest_responders().count() {
         total if total < count => format_peer_count(count),
         total if total == count && total < lookup.num_results => format_peer_count(count),
-        total if total == count => final_peers(lookup),
-        _ => format!("{count} of {}", final_peers(lookup)),
+        total if total == count => final_peers(scene, lookup),
+        _ => format!("{count} of {}", final_peers(scene, lookup)),
     }
 }
 
@@ -393,7 +393,7 @@ fn explain(scene: &Scene, query: &Query, lookup: &Lookup) -> String {
         if is_left_out_as_provider(scene, query) {
             return explain_own_provider_record(scene).to_owned();
         }
-        return cause::explain_refusals(scene, query, lookup).unwrap_or_else(|| explain_end(query, lookup, end));
+        return cause::explain_refusals(scene, query, lookup).unwrap_or_else(|| explain_end(scene, query, lookup, end));
     }
 
     if query.store_requests > 0 {
@@ -445,7 +445,7 @@ fn explain_own_provider_record(scene: &Scene) -> &'static str {
     }
 }
 
-fn explain_end(query: &Query, lookup: &Lookup, end: LookupEnd) -> String {
+fn explain_end(scene: &Scene, query: &Query, lookup: &Lookup, end: LookupEnd) -> String {
     let unresponsive = lookup.unresponsive_closest();
     match end {
         _ if !lookup.left_behind.is_empty() => {
@@ -462,9 +462,9 @@ fn explain_end(query: &Query, lookup: &Lookup, end: LookupEnd) -> String {
             format!("{} did not respond.", pluralize(unresponsive.len(), "close peer"))
         }
         LookupEnd::ClosestResponded if has_missed_closest_node(query, lookup) => {
-            format!("The lookup ended when {} that it knew of had responded.", final_peers(lookup))
+            format!("The lookup ended when {} that it knew of had responded.", final_peers(scene, lookup))
         }
-        LookupEnd::ClosestResponded => format!("The lookup ended when {} had responded.", final_peers(lookup)),
+        LookupEnd::ClosestResponded => format!("The lookup ended when {} had responded.", final_peers(scene, lookup)),
     }
 }
 
@@ -491,13 +491,19 @@ fn explain_early_end(query: &Query) -> &'static str {
 
 /// Returns a phrase for the closest peers that responded, such as "the 4 closest peers". It says "closest reachable" if
 /// a closer peer did not respond.
-fn final_peers(lookup: &Lookup) -> String {
+fn final_peers(scene: &Scene, lookup: &Lookup) -> String {
     let farthest = lookup.closest_responders().last().map(|peer| peer.id);
     let mut closer = lookup.peers.values().take_while(|peer| Some(peer.id) != farthest);
     let qualifier = if closer.any(|peer| peer.stage != PeerStage::Responded) { "reachable " } else { "" };
-    match lookup.closest_responders().count() {
-        1 => format!("the closest {qualifier}peer"),
-        count => format!("the {count} closest {qualifier}peers"),
+    let peers: Vec<PeerId> = lookup.closest_responders().map(|peer| peer.id).collect();
+    let list = if scene.names_closest {
+        format!(" ({})", names::format_list(scene, &peers, usize::MAX))
+    } else {
+        String::new()
+    };
+    match peers.len() {
+        1 => format!("the closest {qualifier}peer{list}"),
+        count => format!("the {count} closest {qualifier}peers{list}"),
     }
 }
 
@@ -554,7 +560,7 @@ fn explain_next_step(scene: &Scene, query: &Query, lookup: &Lookup, next: &[Peer
         }
         StepReason::Finished(end) => {
             let reason = match end {
-                LookupEnd::ClosestResponded => format!("{} responded", final_peers(lookup)),
+                LookupEnd::ClosestResponded => format!("{} responded", final_peers(scene, lookup)),
                 LookupEnd::NoPeersLeft | LookupEnd::TimedOut | LookupEnd::EndedEarly => {
                     "no peer is left to query".to_owned()
                 }

@@ -221,15 +221,7 @@ impl Status {
             };
             return Self::new(Mark::Unused, words);
         }
-        let words = match peer.failure {
-            Some(Failure::TimedOut) => "timed out",
-            Some(Failure::Refused) => "refused",
-            Some(Failure::Unreachable) => "unreachable",
-            Some(Failure::NoListener) => "not running",
-            Some(Failure::NoAddress) => "no address",
-            _ => "failed",
-        };
-        Self::new(Mark::Failed, words)
+        Self::new(Mark::Failed, failure_word(peer.failure.as_ref()))
     }
 
     /// Returns the status of a choice in a guess: "your guess" while the user is choosing, and then "right", "wrong" or
@@ -242,6 +234,18 @@ impl Status {
             (false, false) if guess.has_missed(peer) => Self::new(Mark::Next, "missed"),
             (false, _) => return None,
         })
+    }
+}
+
+/// Returns why a request failed, in a word or two.
+pub(crate) fn failure_word(failure: Option<&Failure>) -> &'static str {
+    match failure {
+        Some(Failure::TimedOut) => "timed out",
+        Some(Failure::Refused) => "refused",
+        Some(Failure::Unreachable) => "unreachable",
+        Some(Failure::NoListener) => "not running",
+        Some(Failure::NoAddress) => "no address",
+        _ => "failed",
     }
 }
 

@@ -309,6 +309,7 @@ impl<'a> TreeBuilder<'a> {
             _ => mark,
         };
         let node = Node {
+            peer,
             mark,
             name: Label::short_or_you(scene, &peer),
             is_selected: self.selected_peer() == Some(peer),

@@ -3,7 +3,6 @@
 use ratatui::layout::Rect;
 
 use super::{
-    arrange_and_draw,
     builder::{Source, TreeBuilder},
     copies::{Copies, has_recovered},
     draw_answer_and_tree, draw_tree, lead_with_crawl,
@@ -49,7 +48,7 @@ enum Role {
     InPlaceOfLookup {
         max_named: usize,
     },
-    /// The map is the top of the chart, which has only the peers that this node knows.
+    /// The map is the top of the chart, whose arrows show the requests. It ignores a crawl.
     AboveChart,
     /// The map is part of the tour. It has a line for each hop of the tour's `put`, instead of the route.
     Tour,
@@ -99,24 +98,13 @@ impl<'a> KeyMap<'a> {
         }
     }
 
-    /// Draws the tree without the answer, the heading or the bracket, and returns the legend. Peers that are gone are
-    /// drawn only if they are in the lookup.
-    pub(crate) fn draw_compact(&self, canvas: &mut Canvas, area: Rect) -> Legend {
-        let (mut tree, _) = self.build();
-        let lookup = self.query.and_then(Query::lookup);
-        for peer in self.scene.state.peers.filter_candidates().filter(|peer| peer.is_gone()) {
-            if lookup.is_none_or(|lookup| lookup.peer(&peer.id).is_none()) {
-                tree.remove(&peer.position.distance(&self.target.position));
-            }
-        }
-        let tree = Tree { is_compact: true, has_divider: true, bracket: None, ..tree };
-        arrange_and_draw(canvas, area, self.scene, &tree, area.height)
-    }
-
     /// Returns the tree, and the sentence above it if it needs one.
     pub(super) fn build(&self) -> (Tree, Option<Answer>) {
         let scene = self.scene;
-        let source = if self.role == Role::AboveChart { Source::KnownPeers } else { Source::widest(scene) };
+        let source = match Source::widest(scene) {
+            Source::Crawl(_) if self.role == Role::AboveChart => Source::KnownPeers,
+            source => source,
+        };
         let mut builder =
             TreeBuilder::new(scene, source, Center::Key(self.format_key()), self.target.position, source.pane());
         let copies = Copies::new(scene, &self.target, &builder, self.query);
@@ -202,9 +190,9 @@ impl<'a> KeyMap<'a> {
         self.scene.hides.next_step && self.query.is_some_and(|query| query.finished.is_none())
     }
 
-    /// Returns the query whose requests the map marks, or `None` while a quiz asks about those requests.
+    /// Returns the query whose requests the map marks, or `None` if a quiz asks about them or the chart shows them.
     fn shown_query(&self) -> Option<&'a Query> {
-        self.query.filter(|_| !self.scene.hides.route)
+        self.query.filter(|_| !self.scene.hides.route && self.role != Role::AboveChart)
     }
 
     /// Returns the chain of referrals that the lookup diagram highlights.
@@ -216,7 +204,7 @@ impl<'a> KeyMap<'a> {
     /// Returns the distance to the key of each peer in `route`, for [`Tree::route`]. The list is empty until the first
     /// of the peers has responded.
     fn route_distances(&self, route: &[PeerId]) -> Option<Vec<Distance>> {
-        let lookup = self.query?.lookup()?;
+        let lookup = self.query.filter(|_| self.role != Role::AboveChart)?.lookup()?;
         let has_begun = route.first().is_some_and(|first| lookup.has_response_from(first));
         let distances = route.iter().map(|peer| self.scene.state.peers.position(peer).distance(&self.target.position));
         Some(if has_begun { distances.collect() } else { Vec::new() })

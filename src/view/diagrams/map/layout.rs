@@ -12,10 +12,11 @@ mod forks;
 mod grid;
 mod hops;
 mod labels;
+pub(super) mod lanes;
 mod leaf;
-pub(super) mod leaves;
 mod pile;
 mod scale;
+pub(super) mod widths;
 
 use ratatui::layout::Size;
 

@@ -1,6 +1,6 @@
-//! The top of the chart: the tree of a small network, in which each leaf says in words what its node holds.
+//! The top of the chart: a tree in which each leaf says in words what its node holds.
 
-use std::collections::BTreeMap;
+use std::{cmp::Reverse, collections::BTreeMap};
 
 use ratatui::{layout::Rect, style::Style, text::Span};
 
@@ -9,7 +9,10 @@ use super::{
     builder::{Source, is_left_out},
     draw_pieces,
     key::name_counted_nodes,
-    layout::leaves::{self as layout, LeafLabel, Spacing},
+    layout::{
+        lanes::{Extras, Lane, Lanes, LeafLabel, comfortable_leaf_count},
+        widths::MAX_NAMED_LEAVES,
+    },
     mark::{self, Mark},
     table,
     tree::Tree,
@@ -28,7 +31,7 @@ use crate::{
     },
 };
 use kadscope_engine::{
-    dht::{PeerId, Position},
+    dht::{Distance, PeerId},
     event::RecordKind,
     state::{
         Peer, PeerStatus, Query,
@@ -37,20 +40,20 @@ use kadscope_engine::{
     },
 };
 
-const MAX_LEAVES: usize = 8;
-const MAX_NAME_WIDTH: usize = 16;
+const BADGE: &str = " @ you ";
 /// From this width on, a value reads `has “bar”`.
 const MIN_WIDTH_FOR_VERB: usize = 13;
+/// A narrower leaf has no room for the quotes around a value.
+const MIN_WIDTH_FOR_QUOTES: usize = 6;
+/// The rows call a node by a name of this length, even if its leaf has no room for it.
+const MIN_NAME_WIDTH_IN_ROWS: usize = 7;
 
 pub(crate) struct Leaves<'a> {
     scene: &'a Scene<'a>,
     tree: Tree,
     /// The sentence about the tree.
     pub(crate) answer: Answer,
-    /// The peers that are gone or clients, in reverse order of giving up their leaves.
-    expendable: Vec<&'a Peer>,
-    /// The nodes from left to right.
-    nodes: Vec<PeerId>,
+    lanes: Lanes,
     record: Option<RecordFacts>,
 }
 
@@ -63,130 +66,191 @@ struct RecordFacts {
     has_earlier_value: bool,
 }
 
-/// Returns what the chart calls a node.
-pub(crate) fn leaf_name(scene: &Scene, node: &PeerId, spacing: Spacing) -> String {
-    NameFirst::new(scene, node, Label::short_or_you(scene, node)).fit((spacing.pitch - 1).min(MAX_NAME_WIDTH))
+fn shown_peers<'a>(scene: &Scene<'a>) -> impl Iterator<Item = &'a Peer> {
+    scene.state.peers.filter_candidates().filter(|peer| !peer.is_temporary() && !is_left_out(peer))
+}
+
+/// Returns whether a peer gets a leaf only if there is room, because it is gone or a client.
+fn is_expendable(peer: &Peer) -> bool {
+    Mark::has_left_or_is_unreachable(peer) || peer.is_server == Some(false)
+}
+
+/// Returns how many nodes the tree must have room for, or `None` if that is more than `limit` or this node is alone.
+pub(crate) fn count_nodes(scene: &Scene, limit: usize) -> Option<usize> {
+    let count = if scene.knows_all_nodes() {
+        scene.demo.nodes.len()
+    } else {
+        shown_peers(scene).next()?;
+        1 + shown_peers(scene).filter(|peer| !is_expendable(peer)).take(limit).count().max(1)
+    };
+    (2..=limit).contains(&count).then_some(count)
+}
+
+/// Removes the expendable peers of a small real network for which `width` has no room, those gone longest first.
+fn remove_surplus(scene: &Scene, tree: &mut Tree, width: usize) {
+    if scene.knows_all_nodes() || count_nodes(scene, MAX_NAMED_LEAVES).is_none() {
+        return;
+    }
+    let (mut expendable, servers): (Vec<&Peer>, Vec<&Peer>) = shown_peers(scene).partition(|peer| is_expendable(peer));
+    expendable.sort_by_key(|peer| (Mark::has_left_or_is_unreachable(peer), Reverse(peer.gone_at)));
+    expendable.truncate(comfortable_leaf_count(width, MAX_NAMED_LEAVES).saturating_sub(1 + servers.len()));
+
+    let peers = servers.iter().chain(&expendable);
+    let mut distances: Vec<Distance> = peers.map(|peer| peer.position.distance(&tree.position)).collect();
+    if distances.iter().all(|distance| tree.nodes.contains_key(distance)) {
+        distances.push(scene.state.position.distance(&tree.position));
+        tree.keep_only(&distances);
+    }
 }
 
 impl<'a> Leaves<'a> {
-    /// Returns the tree around `target`, or else around this node. Returns `None` unless it has two to eight leaves.
-    pub(crate) fn new(scene: &'a Scene<'a>, target: Option<SortTarget>, query: Option<&'a Query>) -> Option<Self> {
-        let state = scene.state;
-        let is_expendable = |peer: &&Peer| Mark::has_left_or_is_unreachable(peer) || peer.is_server == Some(false);
-        let peers = || state.peers.filter_candidates().filter(|peer| !peer.is_temporary() && !is_left_out(peer));
-        if peers().filter(|peer| !is_expendable(peer)).nth(MAX_LEAVES - 1).is_some() {
-            return None;
-        }
-        let (mut expendable, servers): (Vec<&Peer>, Vec<&Peer>) = peers().partition(is_expendable);
-        expendable.sort_by_key(|peer| (Mark::has_left_or_is_unreachable(peer), std::cmp::Reverse(peer.gone_at)));
-        expendable.truncate(MAX_LEAVES - 1 - servers.len());
-
+    /// Returns the tree around `target`, or else around this node. Its lanes fit into `width` columns, and its forks
+    /// and piles into `height` rows if they can.
+    pub(crate) fn new(
+        scene: &'a Scene<'a>,
+        target: Option<SortTarget>,
+        query: Option<&'a Query>,
+        width: usize,
+        height: usize,
+    ) -> Self {
         let record =
             target.as_ref().filter(|target| target.peer.is_none()).map(|target| RecordFacts::new(scene, target, query));
-        let (tree, answer) = if let Some(target) = target {
+        let (mut tree, answer) = if let Some(target) = target {
             KeyMap::above_chart(scene, target, query).build()
         } else {
-            let tree = table::own_tree(scene, Source::KnownPeers, Pane::Peers);
-            let answer = table::answer(scene, &tree);
-            (tree, Some(answer))
+            (table::own_tree(scene, Source::KnownPeers, Pane::Peers), None)
         };
-        let nodes = servers.iter().chain(&expendable).map(|peer| peer.id).chain([state.session.peer]).collect();
-        let mut leaves = Self { scene, tree, answer: answer?, expendable, nodes, record };
-        leaves.keep_only_nodes()?;
-        Some(leaves)
-    }
+        let answer = answer.unwrap_or_else(|| table::answer(scene, &tree));
+        remove_surplus(scene, &mut tree, width);
 
-    /// Sorts the nodes, and removes all others from the tree. Returns `None` if it does not have them as leaves.
-    fn keep_only_nodes(&mut self) -> Option<()> {
-        let center: Position = self.tree.position;
-        let distance = |node: &PeerId| self.scene.state.peers.position(node).distance(&center);
-        self.nodes.sort_by_cached_key(|node| std::cmp::Reverse(distance(node)));
-        let distances: Vec<_> = self.nodes.iter().map(distance).collect();
-        self.tree.keep_only(&distances);
-        let has_all = self.tree.nodes.len() + usize::from(!self.tree.is_around_key()) == self.nodes.len();
-        (has_all && self.nodes.len() >= 2).then_some(())
-    }
-
-    /// Takes the leaf of a peer that is gone, or else of a client. Returns `None` if none can be spared.
-    pub(crate) fn give_up_leaf(&mut self) -> Option<()> {
-        let peer = self.expendable.pop()?;
-        self.nodes.retain(|node| *node != peer.id);
-        self.keep_only_nodes()
-    }
-
-    pub(crate) fn nodes(&self) -> &[PeerId] {
-        &self.nodes
-    }
-
-    pub(crate) fn height(&self, spacing: Spacing) -> usize {
-        layout::height(&self.tree, spacing, self.scene.theme)
-    }
-
-    /// Draws the tree, and returns its legend. The words below the leaves explain their glyphs, so only `?` lists those.
-    pub(crate) fn draw(mut self, canvas: &mut Canvas, area: Rect, spacing: Spacing) -> Legend {
-        let theme = self.scene.theme;
-        let mut marks: Vec<Mark> = self.nodes.iter().map(|node| self.mark(node)).collect();
-        let labels = self.nodes.iter().zip(&marks).map(|(node, mark)| self.label(node, *mark, spacing)).collect();
         // The words already say who has the record.
-        if let Some(bracket) = &mut self.tree.bracket {
-            bracket.labels = vec![bracket.subject.replace(" known", "")];
+        if let Some(bracket) = &mut tree.bracket {
+            bracket.subject = bracket.subject.replace(" known", "");
+            bracket.labels.clear();
         }
-        name_counted_nodes(&mut self.tree);
-        draw_pieces(canvas, area, layout::arrange(&self.tree, spacing, labels, theme));
+        if !scene.knows_all_nodes() {
+            name_counted_nodes(&mut tree);
+        }
+        let lanes = Lanes::new(&mut tree, scene.state.session.peer, width, height);
+        Self { scene, tree, answer, lanes, record }
+    }
+
+    pub(crate) fn width(&self) -> usize {
+        self.lanes.width
+    }
+
+    pub(crate) fn height(&self, extras: Extras) -> usize {
+        self.lanes.height(&self.tree, extras, self.scene.theme)
+    }
+
+    /// Returns the leaves and piles, from left to right.
+    pub(crate) fn lanes(&self) -> &[Lane] {
+        &self.lanes.list
+    }
+
+    pub(crate) fn has_piles(&self) -> bool {
+        self.lanes().iter().any(|lane| lane.node.is_none())
+    }
+
+    /// Returns the columns between the lifelines of two adjacent leaves.
+    pub(crate) fn leaf_width(&self) -> usize {
+        self.lanes.leaf_width()
+    }
+
+    pub(crate) fn leaf_of(&self, node: &PeerId) -> Option<&Lane> {
+        self.lanes().iter().find(|lane| lane.node == Some(*node))
+    }
+
+    /// Returns a node's leaf, or else its pile.
+    pub(crate) fn lane_of(&self, node: &PeerId) -> Option<&Lane> {
+        self.leaf_of(node).or_else(|| self.lanes.find_pile(&self.tree, &self.distance_to(node)))
+    }
+
+    fn distance_to(&self, node: &PeerId) -> Distance {
+        self.scene.state.peers.position(node).distance(&self.tree.position)
+    }
+
+    /// Returns whether the tree has a bracket that counts other nodes than these.
+    pub(crate) fn brackets_other_than(&self, nodes: impl Iterator<Item = PeerId>) -> bool {
+        self.tree.bracket.is_some() && self.tree.closest != nodes.map(|node| self.distance_to(&node)).collect()
+    }
+
+    /// Returns the holders of the tree's record, if it has one.
+    pub(crate) fn holders(&self) -> Option<&Holders> {
+        self.record.as_ref().map(|record| &record.holders)
+    }
+
+    /// Returns what the rows call a node.
+    pub(crate) fn name(&self, node: &PeerId) -> String {
+        self.fit_name(node, self.lanes.name_width().max(MIN_NAME_WIDTH_IN_ROWS))
+    }
+
+    fn fit_name(&self, node: &PeerId, width: usize) -> String {
+        NameFirst::new(self.scene, node, Label::short_or_you(self.scene, node)).fit(width)
+    }
+
+    /// Draws the tree, and returns its legend. It leaves to `?` the glyphs that the words below the leaves explain.
+    pub(crate) fn draw(&self, canvas: &mut Canvas, area: Rect, extras: Extras) -> Legend {
+        let theme = self.scene.theme;
+        let nodes = self.lanes().iter().filter_map(|lane| lane.node);
+        let mut marks: Vec<Mark> = nodes.clone().map(|node| self.mark(&node)).collect();
+        let labels = nodes.zip(&marks).map(|(node, mark)| self.label(&node, *mark)).collect();
 
         marks.sort_unstable();
         mark::legend(&marks, theme).register(canvas, area);
-        let key =
-            self.tree.is_around_key().then(|| Legend::default().with("◆", theme.mark, "the key's place, not a node"));
-        key.unwrap_or_default()
+        draw_pieces(canvas, area, self.lanes.arrange(&self.tree, extras, labels, theme))
     }
 
-    /// Returns a node's mark. The arrows tell how the lookup went, so its marks give way to the peer's state.
     fn mark(&self, id: &PeerId) -> Mark {
-        let peers = &self.scene.state.peers;
-        let peer = peers.get(id);
-        let node = self.tree.nodes.get(&peers.position(id).distance(&self.tree.position));
-        let is_connected = peer.is_some_and(|peer| peer.status == PeerStatus::Connected);
-        let mark = match node.map_or(Mark::ThisNode, |node| self.tree.drawn_mark(node)) {
-            Mark::Plain | Mark::Responded | Mark::Waiting | Mark::TooSlow | Mark::Failed | Mark::Unresponsive => {
-                if is_connected {
-                    Mark::Connected
-                } else {
-                    Mark::Plain
-                }
-            }
-            mark => mark,
-        };
-        peer.and_then(Mark::for_peer_fault).unwrap_or(mark)
+        let state = self.scene.state;
+        if *id == state.session.peer {
+            return self.tree.own_copy.unwrap_or(Mark::ThisNode);
+        }
+        let mark = self.tree.nodes.get(&self.distance_to(id)).map_or(Mark::Plain, |node| node.mark);
+        let Some(peer) = state.peers.get(id).filter(|_| !self.scene.knows_all_nodes()) else { return mark };
+        let is_connected = mark == Mark::Plain && peer.status == PeerStatus::Connected;
+        Mark::for_peer_fault(peer).unwrap_or(if is_connected { Mark::Connected } else { mark })
     }
 
-    fn label(&self, node: &PeerId, mark: Mark, spacing: Spacing) -> LeafLabel {
+    fn label(&self, node: &PeerId, mark: Mark) -> LeafLabel {
         let Scene { state, theme, .. } = *self.scene;
+        let most = self.leaf_width();
         let name = if *node == state.session.peer {
-            Span::styled(" @ you ", theme.accent.patch(theme.badge))
+            let has_margin = most >= BADGE.len() || most >= self.tree.id_width + 2;
+            let badge = if has_margin { BADGE } else { BADGE.trim() };
+            Span::styled(badge, theme.accent.patch(theme.badge))
         } else {
-            Span::styled(leaf_name(self.scene, node, spacing), mark.style(theme))
+            Span::styled(self.fit_name(node, self.lanes.name_width()), mark.style(theme))
         };
         let glyph = if mark == Mark::ThisNode { Span::styled("●", theme.accent) } else { mark.to_span(theme) };
 
         // Words of neighbors are two blanks apart, unless no wording is that short.
-        let roomy = spacing.pitch - 2;
-        let width = roomy.max("expired".len());
-        let (wordings, style) = self.condition(node).or_else(|| self.describe_holding(node, width)).unwrap_or_default();
+        let roomy = most - 1;
+        let width = roomy.max("expired".len()).min(most);
+        let (wordings, style) =
+            self.condition(node, mark).or_else(|| self.describe_holding(node, width)).unwrap_or_default();
         let fitting = |width| wordings.iter().find(|words| text::width(words) <= width);
         let words = fitting(roomy).or_else(|| fitting(width)).cloned().unwrap_or_default();
-        [glyph, name, Span::styled(words, style)]
+
+        let is_plain = matches!(mark, Mark::ThisNode | Mark::Connected | Mark::InTable | Mark::Plain);
+        let is_explained = is_plain || (!words.is_empty() && mark != Mark::CutOffHolder);
+        LeafLabel { glyph, name, words: Span::styled(words, style), unexplained: (!is_explained).then_some(mark) }
     }
 
-    /// Returns the wordings for a peer that is not a responsive server, longest first.
-    fn condition(&self, node: &PeerId) -> Option<(Vec<String>, Style)> {
+    /// Returns the wordings for a node that is not a responsive server, longest first.
+    fn condition(&self, node: &PeerId, mark: Mark) -> Option<(Vec<String>, Style)> {
         let Scene { state, theme, now, .. } = *self.scene;
-        let peer = state.peers.get(node)?;
-        let (words, short, style) = match Mark::for_peer_fault(peer) {
-            Some(fault) if fault.is_gone() => (fault.meanings()[0], "gone", fault.style(theme)),
-            Some(fault) => (fault.meanings()[0], "foreign", fault.style(theme)),
-            None if self.record.as_ref().is_some_and(|record| record.providers.is_active(node)) => return None,
-            None => (peer.other_role(now)?, "foreign", theme.quiet),
+        let (words, short, style) = if self.scene.knows_all_nodes() {
+            let faults = [Mark::Stopped, Mark::Silent, Mark::Sybil, Mark::Liar, Mark::CutOff, Mark::Unreachable];
+            faults.contains(&mark).then(|| (mark.meanings()[0], mark.tally_word(), mark.style(theme)))?
+        } else {
+            let peer = state.peers.get(node)?;
+            match Mark::for_peer_fault(peer) {
+                Some(fault) if fault.is_gone() => (fault.meanings()[0], "gone", fault.style(theme)),
+                Some(fault) => (fault.meanings()[0], "foreign", fault.style(theme)),
+                None if self.record.as_ref().is_some_and(|record| record.providers.is_active(node)) => return None,
+                None => (peer.other_role(now)?, "foreign", theme.quiet),
+            }
         };
         Some((vec![words.to_owned(), short.to_owned()], style))
     }
@@ -201,21 +265,27 @@ impl<'a> Leaves<'a> {
             holders.get(node)
         };
         let style = match holding {
-            Holding::Copy | Holding::Sent => theme.mark,
             _ if providers.is_active(node) => theme.mark,
+            _ if !holders.is_current(node) => theme.quiet,
+            Holding::Copy | Holding::Sent => theme.mark,
             Holding::OtherValue => theme.bad,
             _ => theme.quiet,
         };
         if let Some(value) = values.get(node) {
+            if width < MIN_WIDTH_FOR_QUOTES {
+                return Some((vec![text::escape_truncated(value, width)], style));
+            }
             let verb = if width >= MIN_WIDTH_FOR_VERB { "has " } else { "" };
             let value = text::escape_truncated(value, width - verb.len() - text::width("“”"));
             return Some((vec![format!("{verb}“{value}”")], style));
         }
 
-        let pointer = format!("points to {}", names::pointee(self.scene, providers.only()));
+        let provider = names::pointee(self.scene, providers.only());
+        let pointer = format!("points to {provider}");
+        let short_pointer = format!("→ {provider}");
         let wordings: &[&str] = match (holding, kind) {
             _ if providers.is_active(node) => &["provides it", "has it"],
-            (Holding::Copy, RecordKind::Provider) => &[&pointer, "pointer"],
+            (Holding::Copy, RecordKind::Provider) => &[&pointer, &short_pointer, "pointer"],
             (Holding::Copy, _) if holders.is_unread && *has_earlier_value => &["newer value", "newer"],
             (Holding::Copy, _) => &["has it"],
             (Holding::OtherValue, _) => &["other value", "other"],

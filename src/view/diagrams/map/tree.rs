@@ -7,7 +7,7 @@ use crate::{
     ui::ClickTarget,
     view::widgets::{names::Label, text},
 };
-use kadscope_engine::dht::{Distance, IdSpace, KEY_BITS, Position};
+use kadscope_engine::dht::{Distance, IdSpace, KEY_BITS, PeerId, Position};
 
 #[derive(Clone, Debug)]
 #[expect(clippy::struct_excessive_bools, reason = "each part is hidden independently")]
@@ -81,6 +81,7 @@ pub(super) struct Level {
 
 #[derive(Clone, Debug)]
 pub(super) struct Node {
+    pub(super) peer: PeerId,
     pub(super) mark: Mark,
     pub(super) name: Label,
     pub(super) is_selected: bool,

@@ -1,5 +1,5 @@
-//! The chart of a small real network. A *lifeline* hangs from each leaf of the tree, and each request is an arrow
-//! between two of them. Time runs downward.
+//! The chart. A *lifeline* hangs from each leaf and pile of the tree, and each request is an arrow between two of
+//! them. Time runs downward.
 //!
 //! ```text
 //! Found “bar” on bob.
@@ -12,172 +12,116 @@
 //!   GET_VALUE         ■◀───────────●  bob had “bar”          2.1 ms
 //! ```
 //!
-//! `timeline` chooses what has happened, `groups` and `arrows` put that into words, and `rows` draws it.
+//! The engine's log says what has happened. `groups` and `arrows` put that into words, `fold` chooses the rows, and
+//! `rows` draws them. `room` decides whether a network gets the chart.
 
 mod arrows;
+mod fold;
 mod groups;
+mod headline;
+mod room;
 mod rows;
-mod timeline;
 
-use ratatui::{
-    layout::Rect,
-    style::Style,
-    text::{Line, Span},
-};
+use ratatui::layout::Rect;
 
-use self::{rows::Rows, timeline::Timeline};
-use super::{idle, is_browsed};
+use self::{groups::Narrator, room::Room};
+use super::is_browsed;
 use crate::{
-    ui::{LookupView, lists::node_list::SortTarget},
+    ui::{ChartStatus, LookupView, lists::node_list::SortTarget},
     view::{
         Scene,
-        diagrams::{
-            lookup::{self, narration},
-            map::{Leaves, Spacing},
-        },
+        diagrams::map::Leaves,
         widgets::{
-            areas::{self, FRAME_HEIGHT},
             canvas::{Canvas, QueriesFigure, split_top, to_u16},
             frame::Legend,
             layout::Arrangement,
-            line, text,
         },
     },
 };
 use kadscope_engine::{dht::Kind, state::Query};
 
-const MIN_WIDTH: usize = 60;
-/// The rows that must remain below the tree.
-const MIN_ROWS: usize = 6;
-/// A tall tree must leave this many.
-const MIN_ROWS_BELOW_TALL_TREE: usize = 18;
-const MAX_HEADLINE_LINES: usize = 3;
-
-/// The width of a part of the chart. Spare columns first make the pitch comfortable, and then the sides.
-struct Widths {
-    least: usize,
-    comfortable: usize,
-    most: usize,
-}
-
-/// The part to the left of the first lifeline, which has the titles and the names of messages.
-const LEFT: Widths = Widths { least: 18, comfortable: 22, most: 28 };
-/// The part from the last lifeline on, which has the responses and times.
-const RIGHT: Widths = Widths { least: 20, comfortable: 33, most: 44 };
-/// The distance between two lifelines.
-const PITCH: Widths = Widths { least: 8, comfortable: 11, most: 30 };
+/// The columns that a pane's borders and padding take.
+const FRAME_WIDTH: u16 = 4;
 
 pub(crate) struct Chart<'a> {
     scene: &'a Scene<'a>,
+    /// The query of this node that the headline is about.
     query: Option<&'a Query>,
-    timeline: Timeline<'a>,
-    leaves: Leaves<'a>,
-    spacing: Spacing,
+    /// The key that the tree is drawn around, unless that is this node.
+    target: Option<SortTarget>,
+    room: Room,
 }
 
 impl<'a> Chart<'a> {
-    /// Returns `None` unless the network is real and small, something has happened, and the chart fits into `area`.
+    /// Returns `None` unless something has happened, nobody has asked for another figure, and the chart fits.
     pub(crate) fn new(canvas: &Canvas, area: Rect, scene: &'a Scene<'a>) -> Option<Self> {
         let Scene { state, ui, .. } = *scene;
-        let is_real = !scene.knows_all_nodes() && !state.session.is_demo();
         let needs_lookup = is_browsed(scene)
-            || state.paused.is_some()
             || ui.lookup_view() != LookupView::Diagram
+            || ui.guess().is_some()
             || scene.hides.idle_hint;
-        if !is_real || needs_lookup || usize::from(area.width) < MIN_WIDTH {
+        if needs_lookup {
             return None;
         }
+        let room = Room::new(canvas, area, scene)?;
+        state.log_groups().next()?;
 
-        let query = ui.followed_query(state);
-        let mut leaves = Leaves::new(scene, target(scene, query), query)?;
-        let timeline = Timeline::new(scene)?;
-        let spacing = loop {
-            match fit(&leaves, area.width.into(), usual_height(canvas, area)) {
-                Some(spacing) => break spacing,
-                None => leaves.give_up_leaf()?,
-            }
-        };
-        Some(Self { scene, query, timeline, leaves, spacing })
+        let (query, target) = subject(scene);
+        // Without a key, a demo has more to tell with the tree of this node's buckets.
+        (target.is_some() || !scene.knows_all_nodes()).then_some(Self { scene, query, target, room })
+    }
+
+    /// Returns whether the chart would be drawn if the pane with this `area` were zoomed.
+    pub(super) fn fits_if_zoomed(canvas: &Canvas, area: Rect, scene: &Scene) -> bool {
+        let is_shared = canvas.layout.arrangement == Arrangement::Stacked && !scene.ui.is_zoomed();
+        let zoomed = Rect { width: canvas.frame.area().width.saturating_sub(FRAME_WIDTH), ..area };
+        is_shared && scene.ui.focus().is_at_prompt() && Chart::new(canvas, zoomed, scene).is_some()
     }
 
     /// Draws the chart, and returns its legend.
     pub(crate) fn draw(self, canvas: &mut Canvas, area: Rect) -> Legend {
-        canvas.drawn.queries_figure = QueriesFigure::Chart;
-        let rest = canvas.write_above(area, self.headline(area.width.into()));
-        let Self { scene, query, timeline, leaves, spacing } = self;
+        let Self { scene, query, target, room } = self;
+        let shown_key = target.as_ref().map(|target| target.key.clone());
+        let leaves = Leaves::new(scene, target, query, area.width.into(), room.fork_rows());
+        let extras = room.extras(&leaves);
+        let rest = canvas.write_above(area, headline::lines(scene, query, &leaves, extras, area.width.into()));
 
-        let width = to_u16(spacing.width);
+        let width = to_u16(leaves.width());
         let centered = Rect { x: rest.x + (rest.width - width) / 2, width, ..rest };
-        let (top, bottom) = split_top(centered, to_u16(leaves.height(spacing)));
-        Rows::new(scene, leaves.nodes(), spacing).draw(canvas, bottom, &timeline, query);
-        leaves.draw(canvas, top, spacing)
-    }
+        let (top, bottom) = split_top(centered, to_u16(leaves.height(extras)));
+        let narrator = Narrator { scene, leaves: &leaves, followed: query, shown_key };
+        let scroll_limit = rows::draw(canvas, bottom, &narrator);
+        canvas.drawn.queries_figure = QueriesFigure::Chart;
+        canvas.drawn.chart = ChartStatus::Shown { scroll_limit };
 
-    /// Returns the bold sentences, and those that follow them as far as there is room.
-    fn headline(&self, width: usize) -> Vec<Line<'static>> {
-        let scene = self.scene;
-        let answer = &self.leaves.answer;
-        let current = self.query.filter(|query| !lookup::is_outdated(scene, query, &[]));
-        let mut sentences = match current.and_then(|query| Some(narration::sentences(scene, query, query.lookup()?))) {
-            Some(sentences) => sentences
-                .into_iter()
-                .map(|span| Span::styled(text::escape(&span.content).into_owned(), span.style))
-                .collect(),
-            None => vec![Span::raw(answer.headline.clone()), Span::raw(answer.explanation.clone())],
-        };
-        sentences[0].style = sentences[0].style.patch(scene.theme.strong);
-
-        let bold_count = 1 + sentences[1..].iter().take_while(|sentence| sentence.style == scene.theme.strong).count();
-        let bold = sentences.drain(..bold_count).flat_map(|sentence| [Span::raw(" "), sentence]);
-        let mut paragraph: Vec<Span> = bold.skip(1).collect();
-        let needed = line::wrap(&paragraph, width, MAX_HEADLINE_LINES).len();
-        let height = needed.max(1 + usize::from(self.spacing.is_tall));
-        if self.query.is_none() {
-            let mut lines = line::wrap(&paragraph, width, needed);
-            lines.extend(line::wrap(&idle::hint(scene).spans(scene, Style::new()), width, 1));
-            return lines;
-        }
-        for sentence in sentences {
-            let longer = [&paragraph[..], &[Span::raw(" "), sentence]].concat();
-            if line::wrap(&longer, width, usize::MAX).len() > height {
-                break;
-            }
-            paragraph = longer;
-        }
-        let mut lines = line::wrap(&paragraph, width, height);
-        lines.resize(height, Line::default());
-        lines
+        let legend = leaves.draw(canvas, top, extras);
+        if leaves.has_piles() { rows::legend(scene).drawn_in(canvas, bottom).merged(legend) } else { legend }
     }
 }
 
-/// Returns the key that the tree is drawn around, unless that is this node.
-fn target(scene: &Scene, query: Option<&Query>) -> Option<SortTarget> {
+/// Returns the query that the headline is about, and the key of the tree.
+fn subject<'a>(scene: &Scene<'a>) -> (Option<&'a Query>, Option<SortTarget>) {
     let Scene { state, ui, .. } = *scene;
-    if let Some(query) = query {
-        return (query.kind != Kind::Bootstrap).then(|| ui.target_of(query, state));
+    let target_of = |query: &Query| (query.kind != Kind::Bootstrap).then(|| ui.target_of(query, state));
+    if let Some(query) = latest_query_before_switch(scene) {
+        return (None, target_of(query));
     }
-    let shown = ui.shown_record(state)?;
-    Some(SortTarget { position: shown.key.position(), key: shown.key, kind: shown.kind, peer: None })
+    if let Some(query) = ui.followed_query(state) {
+        return (Some(query), target_of(query));
+    }
+    let shown = ui.shown_record(state);
+    (
+        None,
+        shown.map(|shown| SortTarget { position: shown.key.position(), key: shown.key, kind: shown.kind, peer: None }),
+    )
 }
 
-/// Returns the height that `area` has without a long result, which must not make the chart come and go.
-fn usual_height(canvas: &Canvas, area: Rect) -> usize {
-    let usual = areas::usual_body_height(canvas.frame.area()).saturating_sub(FRAME_HEIGHT);
-    let is_squeezed = canvas.layout.arrangement == Arrangement::Stacked && usual > area.height;
-    usize::from(if is_squeezed { usual.min(area.height + to_u16(MIN_ROWS) - 2) } else { area.height })
-}
-
-/// Spreads the lifelines over the width, and keeps the titles and times near them.
-fn fit(leaves: &Leaves, width: usize, height: usize) -> Option<Spacing> {
-    let gaps = leaves.nodes().len() - 1;
-    let tightest = (width.saturating_sub(LEFT.least + RIGHT.least) / gaps).clamp(PITCH.least, PITCH.comfortable);
-    let pitch = (width.saturating_sub(LEFT.comfortable + RIGHT.comfortable) / gaps).clamp(tightest, PITCH.most);
-    let sides = width.checked_sub(gaps * pitch).filter(|sides| *sides >= LEFT.least + RIGHT.least)?;
-    let first_x = (sides * 2 / 5).clamp(LEFT.least, LEFT.most);
-    let width = first_x + gaps * pitch + (sides - first_x).min(RIGHT.most);
-
-    let tall = Spacing { width, first_x, pitch, is_tall: true };
-    let short = Spacing { is_tall: false, ..tall };
-    let candidates = [(tall, MIN_ROWS_BELOW_TALL_TREE), (short, MIN_ROWS)];
-    candidates.into_iter().find(|(spacing, rows)| leaves.height(*spacing) + rows < height).map(|(spacing, _)| spacing)
+/// Returns the user's latest query, if it ran on another node of the demo.
+fn latest_query_before_switch<'a>(scene: &Scene<'a>) -> Option<&'a Query> {
+    let Scene { state, ui, .. } = *scene;
+    if !state.session.is_demo() || ui.selected_query().is_some() {
+        return None;
+    }
+    let latest = state.log_groups().find(|group| group.query.is_some_and(Query::is_on_behalf_of_user))?;
+    latest.query.filter(|_| latest.node() != state.session.peer)
 }

@@ -47,7 +47,6 @@ const MAX_TYPED_KEY_CHARS: usize = 32;
 const MAX_SHOWN_TTL: Duration = Duration::from_secs(3_600);
 
 pub(super) const OWN_TREE_TITLE: &str = "your tree";
-pub(super) const KEY_TREE_TITLE: &str = "tree of the key";
 
 pub(super) fn has_map(scene: &Scene) -> bool {
     scene.state.buckets.entry_count() > 0
@@ -192,7 +191,7 @@ impl LessonFigure {
 
     pub(super) fn title(&self) -> &'static str {
         match self {
-            Self::Keyspace(_) => KEY_TREE_TITLE,
+            Self::Keyspace(_) => "tree of the key",
             Self::Xor => "XOR distance",
             Self::Map => OWN_TREE_TITLE,
             Self::Bucket(_) => "one bucket",

@@ -11,7 +11,7 @@ use ratatui::{
 };
 
 use crate::{
-    ui::{ClickTarget, Pane, Row, lists::requests::returns_own_value},
+    ui::{ClickTarget, Pane, Row},
     view::{
         Scene,
         widgets::{
@@ -22,10 +22,10 @@ use crate::{
 };
 use kadscope_engine::{
     dht::{Direction, PeerId, Reply, RpcKind, Timestamp},
+    event::StoreOutcome,
     format::pluralize,
     state::{
-        peers::turnover::{Turnover, TurnoverKind},
-        requests::Incoming,
+        log::{Received, ReceivedValue, Turnover, TurnoverKind},
         time_series::SAMPLE_INTERVAL,
     },
 };
@@ -41,14 +41,14 @@ const MAX_CALM_REQUESTS: usize = 12;
 const MAX_TEXT_WIDTH: usize = 24;
 
 /// Returns the incoming requests that are more recent than `within`, newest first.
-fn recent<'a>(scene: &Scene<'a>, within: Duration) -> impl Iterator<Item = &'a Incoming> {
+fn recent<'a>(scene: &Scene<'a>, within: Duration) -> impl Iterator<Item = (Timestamp, &'a Received)> {
     let now = scene.now;
-    scene.state.requests.incoming.newest_first().take_while(move |entry| now.since(entry.request.at) < within)
+    scene.state.log.received().take_while(move |(at, _)| now.since(*at) < within)
 }
 
 fn recent_turnover<'a>(scene: &Scene<'a>) -> impl Iterator<Item = &'a Turnover> {
     let now = scene.now;
-    scene.state.turnover.newest_first().take_while(move |turnover| now.since(turnover.at) < LISTED_FOR)
+    scene.state.log.turnover().take_while(move |turnover| now.since(turnover.at) < LISTED_FOR)
 }
 
 fn is_busy(scene: &Scene) -> bool {
@@ -57,7 +57,7 @@ fn is_busy(scene: &Scene) -> bool {
 
 /// Returns the peers to highlight because they have just sent a request.
 pub(crate) fn recent_senders(scene: &Scene) -> Vec<PeerId> {
-    if is_busy(scene) { Vec::new() } else { recent(scene, HIGHLIGHTED_FOR).map(|entry| entry.request.peer).collect() }
+    if is_busy(scene) { Vec::new() } else { recent(scene, HIGHLIGHTED_FOR).map(|(_, request)| request.from).collect() }
 }
 
 /// Returns the number of rows needed to list all recent activity, or 0 if the list is hidden or `area` is too short.
@@ -66,7 +66,8 @@ pub(super) fn count(scene: &Scene, area: Rect) -> u16 {
     if scene.hides.incoming_requests || area.height < 8 {
         return 0;
     }
-    let request_rows = if is_busy(scene) { 1 } else { recent(scene, LISTED_FOR).map(|entry| entry.count).sum() };
+    let request_rows =
+        if is_busy(scene) { 1 } else { recent(scene, LISTED_FOR).map(|(_, request)| request.count).sum() };
     to_u16(request_rows + recent_turnover(scene).count())
 }
 
@@ -77,7 +78,7 @@ pub(super) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene, max_rows: u16
     let mut rest = area;
     if !is_busy(scene) {
         let requests = recent(scene, LISTED_FOR).take(max_rows);
-        activities.extend(requests.map(|request| Activity::from_request(scene, request)));
+        activities.extend(requests.map(|(at, request)| Activity::from_request(scene, at, request)));
     } else if max_rows > activities.len().min(1) {
         let (row, below) = split_top(rest, 1);
         canvas.render_widget(line::truncate(rate_line(scene), padded(row).width.into()), padded(row));
@@ -105,10 +106,10 @@ struct Activity {
 }
 
 impl Activity {
-    fn from_request(scene: &Scene, entry: &Incoming) -> Self {
-        let request = &entry.request;
-        let target = ClickTarget::Row(Pane::Requests, Row::Request(request.number), None);
-        Self { at: request.at, peer: request.peer, predicate: describe(scene, entry), target }
+    fn from_request(scene: &Scene, at: Timestamp, request: &Received) -> Self {
+        let row = request.number.map(|number| ClickTarget::Row(Pane::Requests, Row::Request(number), None));
+        let target = row.unwrap_or(ClickTarget::Pane(Pane::Requests));
+        Self { at, peer: request.from, predicate: describe(scene, request), target }
     }
 
     fn from_turnover(&Turnover { at, peer, kind }: &Turnover) -> Self {
@@ -143,25 +144,22 @@ fn activity_line(scene: &Scene, activity: &Activity, width: usize) -> Line<'stat
 }
 
 /// Returns what a peer did, as the rest of a sentence that starts with its name.
-pub(super) fn describe(scene: &Scene, Incoming { request, stored, .. }: &Incoming) -> String {
+pub(super) fn describe(scene: &Scene, request: &Received) -> String {
     let key = request
         .key
         .as_ref()
         .map_or_else(|| "a key".to_owned(), |key| text::escape_key(&scene.state.key_label(key), MAX_TEXT_WIDTH));
+    if let Some(value) = &request.value {
+        return describe_value(&key, value);
+    }
     match (request.kind, request.reply) {
-        _ if returns_own_value(scene.state, request) => format!("sent back {key}; you kept yours"),
         (RpcKind::PutValue | RpcKind::AddProvider, Some(Reply::Refused)) if scene.state.is_tapped() => {
             format!("sent {key}, which was refused: the store may be full")
         }
         (RpcKind::PutValue | RpcKind::AddProvider, Some(Reply::Refused)) => format!("sent {key}, which was refused"),
         (RpcKind::PutValue | RpcKind::AddProvider, Some(Reply::Ignored)) => format!("sent {key}, which was ignored"),
         (RpcKind::PutValue | RpcKind::AddProvider, Some(Reply::Passed)) => format!("sent {key} to the program"),
-        (RpcKind::PutValue, _) => match stored.as_ref().map(|stored| (stored.is_update, &stored.preview)) {
-            Some((true, Some(value))) => format!("changed {key} to {}", text::escape(value)),
-            Some((true, None)) => format!("changed {key}"),
-            Some((false, Some(value))) => format!("stored {key} = {}", text::escape(value)),
-            Some((false, None)) | None => format!("stored {key}"),
-        },
+        (RpcKind::PutValue, _) => format!("sent {key}"),
         (RpcKind::AddProvider, _) => format!("provides {key}"),
         (RpcKind::GetValue, Some(Reply::Value)) => format!("fetched {key}"),
         (RpcKind::GetValue, Some(_)) => format!("requested {key}, not stored here"),
@@ -170,6 +168,19 @@ pub(super) fn describe(scene: &Scene, Incoming { request, stored, .. }: &Incomin
         }
         (RpcKind::GetProviders, _) => format!("requested providers of {key}"),
         (RpcKind::GetValue | RpcKind::FindNode, _) => format!("requested {key}"),
+    }
+}
+
+/// Says what the store did with a value that a peer sent.
+fn describe_value(key: &str, value: &ReceivedValue) -> String {
+    let after =
+        |separator: &str| value.preview.as_ref().map_or_default(|text| format!(" {separator} {}", text::escape(text)));
+    match value.outcome {
+        StoreOutcome::Stored | StoreOutcome::Held => format!("stored {key}{}", after("=")),
+        StoreOutcome::Replaced => format!("changed {key}{}", after("to")),
+        StoreOutcome::KeptOwn => format!("sent {key}{}; you kept yours", after("=")),
+        StoreOutcome::KeptOther => format!("sent {key}{}, which is outdated", after("=")),
+        StoreOutcome::Declined => format!("sent {key}{}, which was refused", after("=")),
     }
 }
 

@@ -98,7 +98,7 @@ impl ListHeights {
 }
 
 /// Counts the queries that should always be listed: those that are running, and a finished one whose lookup is drawn.
-pub(super) fn essential_queries(scene: &Scene, followed: Option<&Query>) -> u16 {
+fn essential_queries(scene: &Scene, followed: Option<&Query>) -> u16 {
     to_u16(scene.state.queries.running_count() + usize::from(followed.is_some_and(|query| query.finished.is_some())))
 }
 

@@ -21,7 +21,7 @@ use kadscope_engine::{
     event::RecordKind,
     state::{
         Query,
-        peers::turnover::{Turnover, TurnoverKind},
+        log::{Turnover, TurnoverKind},
         records::{holders::Subject, runs_upkeep},
     },
 };
@@ -64,7 +64,7 @@ fn is_outdated(scene: &Scene, query: &Query) -> bool {
         TurnoverKind::Joined => scene.now.since(entry.at) > GREETING_DELAY,
         kind => !kind.is_handover(),
     };
-    if !is_about_record || !query.is_successful() || !scene.state.turnover.since(end).any(is_news) {
+    if !is_about_record || !query.is_successful() || !scene.state.log.turnover_since(end).any(is_news) {
         return false;
     }
     let holders = scene.holders(Subject::new(RecordKind::for_query(query.kind), &query.key));

@@ -1,13 +1,20 @@
-//! How the chart of a small network is drawn. `truth::talk` checks what it says of real nodes.
+//! How the chart is drawn. `truth` checks what it says of real nodes.
+
+mod piles;
 
 use kadscope::{ui::ScreenMode, view::QueriesFigure};
 use kadscope_engine::{
     command::ScreenFormat,
     dht::{Digest, PROTOCOL, RecordOrigin, Stamp, StoredRecord, Version},
+    event::Receipt,
     testing::query_started_by,
 };
 
 use super::{small_network::with_peers, *};
+
+pub(super) fn worlds_with_piles() -> Vec<NamedWorld> {
+    piles::worlds()
+}
 
 pub(super) fn worlds() -> Vec<NamedWorld> {
     let mut world = with_peers(4);
@@ -22,6 +29,7 @@ pub(super) fn worlds() -> Vec<NamedWorld> {
 
 /// Runs a `put` of `color` that stores it on the first peers.
 fn put(world: &mut World, seconds: f64, number: u64, peer_count: u16) {
+    store_own_value(world, seconds);
     world.start_query(seconds, number, Kind::Put, "color");
     for kind in [RpcKind::FindNode, RpcKind::PutValue] {
         for peer in (1..=peer_count).map(id) {
@@ -29,7 +37,24 @@ fn put(world: &mut World, seconds: f64, number: u64, peer_count: u16) {
             world.send(seconds, number, kind, peer, answered(Vec::new()));
         }
     }
+    let digest = Digest::new(b"red");
+    for peer in (1..=peer_count).map(id) {
+        world.apply(
+            seconds,
+            Event::ValueDelivered(Receipt { key: Key::new("color"), peer, digest, holds: Some(digest) }.into()),
+        );
+    }
     world.finish_query(seconds, number, 2 * u32::from(peer_count), 0);
+}
+
+fn store_own_value(world: &mut World, seconds: f64) {
+    let record = StoredRecord {
+        value: Some("red".into()),
+        publisher: Some(id(0)),
+        how: Some(RecordOrigin::Typed),
+        ..StoredRecord::new(Key::new("color"), 3)
+    };
+    world.apply(seconds, NodeEvent::RecordStored(Box::new(record)));
 }
 
 /// Lets a peer store a value here.
@@ -42,8 +67,14 @@ fn store(world: &mut World, seconds: f64, number: u16, key: &str, value: &str) {
         how,
         ..StoredRecord::new(Key::new(key), value.len())
     };
+    let outcome = match world.state.records.find_value(&record.key) {
+        None => StoreOutcome::Stored,
+        Some(held) if held.value.as_deref() == Some(value.as_bytes()) => StoreOutcome::Held,
+        Some(_) => StoreOutcome::Replaced,
+    };
     world.receive(seconds, RpcKind::PutValue, id(number), Key::new(key), Some(Reply::Stored));
     world.apply(seconds + 0.001, NodeEvent::RecordStored(Box::new(record)));
+    world.report_arrival(seconds + 0.001, id(number), key, value, outcome);
 }
 
 fn respond(world: &mut World, seconds: f64, number: u16, held: Option<(u64, &str)>) {
@@ -59,17 +90,22 @@ fn has_chart(world: &World, width: u16, height: u16) -> bool {
     world.drawn(width, height).queries_figure == QueriesFigure::Chart
 }
 
+/// Returns the world after the app has drawn a frame, and has reported it to the UI.
+fn redrawn(world: World, width: u16, height: u16) -> World {
+    let status = world.drawn(width, height).chart;
+    world.after(AppAction::ReportChart(status))
+}
+
 #[test]
-fn five_nodes_fit_at_120x30_and_eight_at_160x45_whatever_the_key() {
-    for (peer_count, width, height) in [(4, 120, 30), (7, 160, 45)] {
+fn two_nodes_fit_at_80x24_seven_at_120x30_and_eight_at_160x45_whatever_the_key() {
+    for (peer_count, width, height) in [(1, 80, 24), (6, 120, 30), (7, 160, 45)] {
         let mut world = with_peers(peer_count);
-        world.state.session.k = 2;
         for number in 1..=100 {
             world.start_query(80.0, number, Kind::Get, &format!("key{number}"));
             assert!(has_chart(&world, width, height), "{}", world.screen(width, height));
         }
     }
-    assert!(!has_chart(&with_peers(1), 80, 24));
+    assert!(!has_chart(&with_peers(4), 80, 24));
     assert!(!has_chart(&with_peers(8), 250, 70));
 }
 
@@ -102,9 +138,6 @@ fn lookup_returns_when_the_user_looks_for_it() {
     let target = *frame.drawn.click_target_at(title.x, title.y).expect("a title is clickable");
     assert_eq!(world.clone().after(Action::Click(target)).ui.top_page(), Some(&Page::Query(QueryId(1))));
 
-    let mut paused = world.clone();
-    paused.apply(85.0, Event::Paused);
-    assert!(!has_chart(&paused, 160, 45));
     assert!(!has_chart(&world.clone().with_lookup_view(LookupView::Timeline).at_prompt(), 160, 45));
     assert!(!has_chart(&world.clone().with_script(&["# A caption", "get a"]), 160, 45));
     assert!(!has_chart(&world.with_pane(Pane::Queries), 160, 45));
@@ -117,15 +150,110 @@ fn put_folds_its_lookup_before_rows_scroll_off() {
     assert_eq!(pane(&world, 120, 30).matches("FIND_NODE").count(), 3);
 
     put(&mut world, 30.0, 2, 3);
-    assert_shows(&pane(&world, 120, 30), "put color = red, after 3 FIND_NODE");
-    assert_hides(&pane(&world, 120, 30), "↑ earlier");
+    assert_shows(&pane(&world, 120, 32), "put color = red, after 3 FIND_NODE");
+    assert_hides(&pane(&world, 120, 32), "↑ earlier");
 
     for number in 3..=6 {
         put(&mut world, 40.0, number, 3);
     }
     for height in 30..34 {
-        assert_shows(line_with(&pane(&world, 120, height), "↑ earlier"), "✓ put color");
+        let chart = pane(&world, 120, height);
+        let first_row =
+            chart.lines().skip_while(|line| !line.contains("↑ earlier")).find(|line| line.contains(['✓', '▶']));
+        assert_shows(first_row.unwrap_or(&chart), "✓ put color");
+        assert_shows(&chart, "↑ earlier");
     }
+}
+
+#[test]
+fn scrolled_rows_stay_until_the_next_command() {
+    let mut world = with_peers(2);
+    for number in 1..=9 {
+        store(&mut world, 20.0 + 6.0 * f64::from(number), 1, "room", &number.to_string());
+    }
+    let present = pane(&world, 120, 30);
+    let wheel = Action::Scroll(ClickTarget::Pane(Pane::Queries), -4);
+    let by_wheel = redrawn(redrawn(world.clone(), 120, 30).after(wheel), 120, 30);
+    let mut world = redrawn(redrawn(world, 120, 30).after(Action::MovePage(-1)), 120, 30);
+    let scrolled = pane(&world, 120, 30);
+    assert_eq!(pane(&by_wheel, 120, 30), scrolled);
+    assert_shows(&present, "room to 9");
+    assert_hides(&scrolled, "room to 9");
+    assert_shows(&scrolled, "↓ later");
+    assert_eq!(line_with(&scrolled, "◆ key"), line_with(&present, "◆ key"));
+
+    store(&mut world, 90.5, 1, "room", "10");
+    let rows = |pane: &str| -> Vec<String> {
+        pane.lines().skip_while(|line| !line.contains("↑ earlier")).map(str::to_owned).collect()
+    };
+    assert_shows(&scrolled, "↑ earlier");
+    assert_eq!(rows(&pane(&redrawn(world.clone(), 120, 30), 120, 30)), rows(&scrolled));
+
+    let world = world.with_typed("get room");
+    assert_shows(&pane(&world, 120, 30), "↓ later");
+    assert_shows(&pane(&world.after(Action::Submit), 120, 30), "room to 10");
+}
+
+#[test]
+fn scrolling_ends_at_the_first_row() {
+    let mut world = with_peers(2);
+    for number in 1..=5 {
+        put(&mut world, 20.0, number, 2);
+    }
+    for _ in 0..20 {
+        world = redrawn(world, 120, 30).after(Action::MovePage(-1));
+    }
+    let first = pane(&world, 120, 30);
+    assert_shows(&first, "joined");
+    assert_hides(&first, "↑ earlier");
+    assert_hides(&pane(&redrawn(world, 120, 30).after(Action::MovePage(1)), 120, 30), "joined");
+}
+
+/// Returns a peer that is closer to `color` than the first two.
+fn closer_peer() -> PeerId {
+    let key = Key::new("color").position();
+    (5..200).map(id).min_by_key(|peer| Position::from_peer(peer).distance(&key)).expect("there are peers")
+}
+
+#[test]
+fn headline_names_the_closest_peers_if_the_bracket_counts_others() {
+    let mut world = with_peers(4);
+    world.state.session.k = 2;
+    let mut closest = world.clone();
+    put(&mut closest, 80.0, 1, 2);
+    assert_shows(&pane(&closest, 200, 55), "Stored on the 2 closest peers and");
+
+    world.join(70.0, closer_peer(), multiaddr("/ip4/10.0.0.9/tcp/4001"), "kadscope/0.2.0", &[PROTOCOL]);
+    put(&mut world, 80.0, 1, 2);
+    let chart = pane(&world, 200, 55);
+    let headline = line_with(&chart, "Stored on the 2 closest peers (");
+    assert_shows(headline, "user1");
+    assert_shows(headline, "user2");
+}
+
+#[test]
+fn leaf_turns_gray_when_its_watch_ends() {
+    let mut world = with_peers(2);
+    put(&mut world, 20.0, 1, 2);
+    world.apply(21.0, Event::WatchStarted { key: Key::new("color") });
+    for number in 0..=2 {
+        respond(&mut world, 21.0, number, Some((1, "red")));
+    }
+    let count_gray = |world: &World| {
+        let theme = Theme::color();
+        let frame = world.draw(160, 45, &theme);
+        frame
+            .find_all("has “red”")
+            .into_iter()
+            .filter(|at| frame.buffer[*at].fg == view::Colors::TERMINAL.quiet)
+            .count()
+    };
+    assert_eq!(count_gray(&world), 0);
+    assert_hides(&pane(&world, 160, 45), "Gray leaves");
+
+    world.apply(60.0, Event::WatchEnded);
+    assert_eq!(count_gray(&world), 2, "this node still knows its own store");
+    assert_shows(&pane(&world, 160, 45), "Gray leaves are 30 s old.");
 }
 
 #[test]
@@ -134,7 +262,7 @@ fn request_keeps_its_value_and_a_repeat_has_no_row() {
     for (seconds, value) in [(70.0, "1"), (80.0, "2"), (80.1, "2"), (80.2, "3")] {
         store(&mut world, seconds, 1, "room", value);
     }
-    for (width, height) in [(80, 24), (160, 45)] {
+    for (width, height) in [(80, 26), (160, 45)] {
         let pane = pane(&world, width, height);
         for title in ["user1 stored room = 1", "user1 changed room to 2", "user1 changed room to 3"] {
             assert_eq!(pane.matches(title).count(), 1, "{pane}");
@@ -204,6 +332,7 @@ fn own_update_has_no_row_besides_its_put() {
     world.apply(30.0, Event::WatchStarted { key: Key::new("color") });
     respond(&mut world, 30.0, 0, Some((1, "green")));
     // The store changes before the query starts.
+    store_own_value(&mut world, 39.998);
     respond(&mut world, 39.999, 0, Some((2, "red")));
     put(&mut world, 40.0, 1, 2);
     assert_hides(&pane(&world, 160, 45), "color changed");

@@ -267,7 +267,7 @@ async fn queries_pane_agrees_with_the_result() {
         (&["put a b", "kill holders:all", "restart random:100%"], ["had it", "Earlier: stored on"]),
     ];
     for (commands, expected) in cases {
-        let screen = to_world(&network_after(commands).await).screen(200, 48);
+        let screen = to_world(&network_after(commands).await).with_pane(Pane::Queries).screen(200, 48);
         for text in expected {
             assert_shows(&screen, text);
         }

@@ -20,6 +20,7 @@ fn stored_by_peer() -> World {
     let mut world = lan(1..=3);
     world.apply(88.0, NodeEvent::RecordStored(Box::new(record)));
     world.receive(88.0, RpcKind::PutValue, id(1), Key::new("123"), Some(Reply::Stored));
+    world.report_arrival(88.0, id(1), "123", "abc", StoreOutcome::Stored);
     world
 }
 
@@ -80,7 +81,7 @@ fn requests_fill_lines_that_small_lookup_leaves_and_the_rest_is_counted() {
     }
 
     // This pane is too narrow for the chart.
-    assert_eq!(world.screen(100, 31).matches("fetched 123").count(), 8);
+    assert_eq!(world.screen(84, 31).matches("fetched 123").count(), 8);
     let small = queries_pane(&world);
     assert_shows(&small, &format!("{} more from peers", 8 - small.matches("fetched 123").count()));
 }

@@ -407,9 +407,10 @@ fn small_network_has_its_tree_below_the_lookup_rather_than_a_list_of_requests() 
 }
 
 #[test]
-fn large_window_has_map_at_fixed_place_below_lookup() {
+fn large_window_has_map_at_fixed_place_below_browsed_lookup() {
     let started = Simulation::start(panes::demo_network_with_k(200, 4), Kind::Put, Key::new("greeting"), 20).world;
-    let [before, after] = [started, complete_put()].map(|world| world.draw(200, 55, &Theme::color()));
+    let [before, after] =
+        [started, complete_put()].map(|world| world.with_pane(Pane::Queries).draw(200, 55, &Theme::color()));
     assert_eq!(after.find_all("◆ key ").iter().filter(|position| position.x > 60).count(), 2, "{}", after.text());
     assert_eq!(after.find_all("all 200 nodes"), before.find_all("all 200 nodes"), "{}", after.text());
     assert_hides(&small_put().screen(120, 36), "all 200 nodes");

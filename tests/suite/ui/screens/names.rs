@@ -119,7 +119,8 @@ fn name_that_could_be_taken_for_something_else_keeps_its_id() {
     for name in ["\u{443}ou", "4 peers"] {
         let chart = with_names(&[name]).draw(120, 30, &Theme::color()).pane_text(Pane::Queries);
         assert_hides(&chart, &format!(" {name} "));
-        assert_eq!(with_names(&[name]).draw(100, 30, &Theme::color()).find_all(&format!("   ({name})   ")).len(), 1);
+        let tree = with_names(&[name]).with_pane(Pane::Queries);
+        assert_eq!(tree.draw(100, 30, &Theme::color()).find_all(&format!("   ({name})   ")).len(), 1);
     }
 }
 

@@ -137,10 +137,11 @@ fn requests_are_described_by_what_they_are() {
     let mut world = with_peers(1);
     world.receive(80.0, RpcKind::FindNode, id(1), Key::new(id(9).to_bytes()), Some(Reply::Closer(0)));
     world.receive(80.0, RpcKind::PutValue, id(1), Key::new("color"), Some(Reply::Ignored));
+    world.report_arrival(80.0, id(1), "color", "blue", StoreOutcome::KeptOwn);
 
     let screen = tall(&world).text();
     assert_shows(&screen, "2 requests received");
-    assert_shows(&screen, "sent back color");
+    assert_shows(&screen, "user1 sent color = blue; you kept yours");
     assert_hides(&screen, "ignored");
     assert_eq!(world.state.requests.top_keys(Timestamp(0), 9), [(Key::new("color"), 1)]);
 }
@@ -198,7 +199,7 @@ fn unchecked_holder_is_not_drawn_as_having_stored_the_value() {
     world.apply(80.0, Event::VersionsUnchecked { query: QueryId(1), peers: vec![id(2)] });
     world.finish_query(80.0, 1, 2, 0);
 
-    assert_shows(line_with(&tall(&world).pane_text(Pane::Queries), "user2 replied"), "PUT_VALUE");
+    assert_shows(line_with(&tall(&world).pane_text(Pane::Queries), "user2 acknowledged it"), "PUT_VALUE");
     assert_hides(&tall(&world).text(), "user2 stored it");
     let lookup = tall(&browsed(&world)).pane_text(Pane::Queries);
     assert_shows(line_with(&lookup, "stored it"), "user1");

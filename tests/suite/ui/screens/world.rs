@@ -17,8 +17,8 @@ use ratatui::{layout::Position as ScreenPosition, text::Span};
 use super::*;
 use kadscope_engine::{
     command::{Command, NodeCommand},
-    dht::ChangeCause,
-    event::{CommandId, NodeIndex},
+    dht::{ChangeCause, Digest},
+    event::{Arrival, CommandId, Delivery, NodeIndex},
     testing::{inbound_rpc, outbound_rpc, query_started},
 };
 
@@ -138,6 +138,14 @@ impl World {
 
     pub(super) fn receive(&mut self, seconds: f64, kind: RpcKind, peer: PeerId, key: Key, reply: Option<Reply>) {
         self.apply(seconds, NodeEvent::Rpc(Rpc { reply, ..inbound_rpc(kind, peer, key) }));
+    }
+
+    /// Reports what the store has done with a value that a peer has put.
+    pub(super) fn report_arrival(&mut self, seconds: f64, from: PeerId, key: &str, value: &str, outcome: StoreOutcome) {
+        let digest = Digest::new(value.as_bytes());
+        let preview = Some(value.to_owned());
+        let arrival = Arrival { key: Key::new(key), from, delivery: Delivery::Put, digest, preview, outcome };
+        self.apply(seconds, Event::ValueReceived(arrival.into()));
     }
 
     pub(super) fn finish_query(&mut self, seconds: f64, number: u64, answered: u32, failed: u32) {

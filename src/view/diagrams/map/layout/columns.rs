@@ -8,6 +8,7 @@ use std::{
     ops::{Range, RangeInclusive},
 };
 
+use super::widths::{LaneCount, MAX_NAMED_LEAVES, Widths};
 use crate::view::{
     diagrams::map::{
         mark::Mark,
@@ -133,6 +134,13 @@ impl Column {
 
     pub(super) fn has_this_node(&self, tree: &Tree) -> bool {
         tree.nodes.iter().any(|(distance, node)| node.mark == Mark::ThisNode && self.contains(tree, distance))
+    }
+
+    /// Takes this node out of the pile and the tree.
+    pub(super) fn remove_this_node(&mut self, tree: &mut Tree) {
+        tree.nodes.retain(|_, node| node.mark != Mark::ThisNode);
+        self.listed.retain(|distance| tree.nodes.contains_key(distance));
+        self.count -= 1;
     }
 
     /// Counts the faults of the column's nodes that are not in [`Tree::nodes`].
@@ -273,10 +281,57 @@ pub(super) fn choose(tree: &Tree, width: usize, height: usize) -> Vec<Column> {
     plan.columns()
 }
 
-/// Returns a leaf for each node, and the center, however much room they need.
-pub(super) fn all_leaves(tree: &Tree) -> Vec<Column> {
+/// Divides the tree of the chart into lanes that fit into `width` cells. Only the leaves of a small network and of the
+/// k closest may exceed `height`.
+pub(super) fn choose_lanes(tree: &Tree, width: usize, height: usize) -> Vec<Column> {
     let parts = smallest_parts(tree);
-    Plan { tree, cuts: (1..parts.len()).collect(), parts, shows_gaps: false, width: 0, height: 0 }.columns()
+    let fits = |widths: Widths, height: usize| {
+        move |plan: &Plan| {
+            let columns = plan.columns();
+            widths.total(count_lanes(tree, &columns)) <= width && min_height(tree, &columns) <= height
+        }
+    };
+    let mut plan = Plan { tree, parts: parts.clone(), cuts: BTreeSet::new(), shows_gaps: false, width, height };
+    let are_leaves = |range: Range<usize>| parts[range].iter().all(|part| part.shape == Shape::Leaf);
+    let is_small = parts.len() <= MAX_NAMED_LEAVES && are_leaves(0..parts.len());
+    if is_small && plan.try_cuts_if(1..parts.len(), fits(Widths::LEAST, usize::MAX)) {
+        return plan.columns();
+    }
+
+    let least = Widths::beside_piles(tree.id_width);
+    let closest: Vec<usize> = (0..parts.len()).filter(|index| parts[*index].has_any_closest(tree)).collect();
+    for index in closest.iter().rev() {
+        plan.try_cuts_if([*index, index + 1], fits(least, usize::MAX));
+    }
+    let height = height.max(min_height(tree, &plan.columns()));
+    let branch_cuts: Vec<usize> = (1..parts.len()).filter(|cut| parts[cut - 1].cpls != parts[*cut].cpls).collect();
+    for cut in &branch_cuts {
+        plan.try_cuts_if([*cut], fits(least, height));
+    }
+    // The nodes that are skipped among the k closest, such as stopped ones.
+    plan.try_cuts_if(closest.first().map_or_default(|first| *first..parts.len()), fits(least, height));
+
+    // A pile of two takes as many lanes as two leaves if this node is one of them.
+    if let Some(own) = parts.iter().position(|part| part.has_this_node(tree)) {
+        let piles = count_lanes(tree, &plan.columns()).piles;
+        let has_fewer_piles = |plan: &Plan| count_lanes(tree, &plan.columns()).piles < piles;
+        plan.try_cuts_if([own, own + 1], |plan| has_fewer_piles(plan) && fits(least, height)(plan));
+    }
+    let mut end = parts.len();
+    for start in branch_cuts.into_iter().rev().chain([0]) {
+        if !(are_leaves(start..end) && plan.try_cuts_if(start..=end, fits(Widths::COMFORTABLE, height))) {
+            break;
+        }
+        end = start;
+    }
+    plan.columns()
+}
+
+/// Counts the lanes of the chart. This node has a leaf even if it is the center, or belongs to a pile.
+pub(super) fn count_lanes(tree: &Tree, columns: &[Column]) -> LaneCount {
+    let count = |shape: Shape| columns.iter().filter(|column| column.shape == shape).count();
+    let has_own_leaf = columns.iter().any(|column| column.shape == Shape::Leaf && column.has_this_node(tree));
+    LaneCount { leaves: count(Shape::Leaf) + usize::from(!has_own_leaf), piles: count(Shape::Pile) }
 }
 
 /// Returns a column for each level that fits, and the center.
@@ -317,9 +372,13 @@ impl Plan<'_> {
     /// Adds all of `cuts` if the tree then still fits with piles at least `pile_width` wide, and otherwise adds none.
     /// Returns whether the cuts are in place.
     fn try_cuts(&mut self, cuts: impl IntoIterator<Item = usize>, pile_width: usize) -> bool {
+        self.try_cuts_if(cuts, |plan| plan.fits(pile_width))
+    }
+
+    fn try_cuts_if(&mut self, cuts: impl IntoIterator<Item = usize>, fits: impl Fn(&Self) -> bool) -> bool {
         let before = self.cuts.clone();
         self.cuts.extend(cuts.into_iter().filter(|cut| (1..self.parts.len()).contains(cut)));
-        let fits = self.cuts == before || self.fits(pile_width);
+        let fits = self.cuts == before || fits(self);
         if !fits {
             self.cuts = before;
         }

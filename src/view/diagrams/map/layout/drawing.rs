@@ -56,6 +56,12 @@ impl Drawing {
         cells
     }
 
+    /// Removes the piece that starts in these cells, and returns it.
+    pub(super) fn take(&mut self, cells: Range<usize>, y: usize) -> Option<Piece> {
+        let index = self.pieces.iter().position(|piece| piece.y == y && cells.contains(&piece.x))?;
+        Some(self.pieces.remove(index))
+    }
+
     pub(super) fn is_free(&self, cells: &Range<usize>, y: usize) -> bool {
         let mut row = self.pieces.iter().filter(|piece| piece.y == y);
         row.all(|piece| cells.end <= piece.x || piece.end() <= cells.start)

@@ -39,6 +39,20 @@ pub(super) fn draw(drawing: &mut Drawing, grid: &Grid, tops: &[usize]) {
     }
 }
 
+/// Extends the line that leads to a column, and hangs a second stem from it at `x`.
+pub(super) fn draw_side_stem(drawing: &mut Drawing, grid: &Grid, index: usize, x: usize) {
+    let style = line_style(grid, &(index..index + 1));
+    let stem_x = grid.stem_x(index);
+    let y = grid.fork_y_of(index);
+    let line = "─".repeat(x.abs_diff(stem_x) - 1);
+    let line = if x < stem_x { format!("╭{line}┬") } else { format!("┬{line}╮") };
+    drawing.take(stem_x..stem_x + 1, y);
+    drawing.put(x.min(stem_x), y, Span::styled(line, style));
+    for stem_y in y + 1..grid.ground - 1 {
+        drawing.put(x, stem_y, Span::styled("│", style));
+    }
+}
+
 /// Returns the x position of a fork. It is in the gap between the fork's two sides, so that no lines cross.
 pub(super) fn fork_x(grid: &Grid, fork: &Fork) -> usize {
     grid.spans[fork.split].start - 1

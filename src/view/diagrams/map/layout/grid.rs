@@ -10,7 +10,7 @@
 //! You knew n13.                     the route, or the lines of the hops
 //! ```
 
-use std::ops::Range;
+use std::ops::{Range, RangeInclusive};
 
 use ratatui::{style::Style, text::Span};
 
@@ -53,6 +53,9 @@ const ROWS_PER_HOP: usize = 5;
 /// The number of a hop must be a single digit.
 const MAX_HOP_ROWS: usize = 9;
 
+/// The scale at which every pile is one row high.
+const FLAT: Scale = Scale::Bars { per_row: usize::MAX };
+
 /// A row of text below the leaves.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(super) enum LeafRow {
@@ -85,6 +88,8 @@ pub(super) struct Grid<'a> {
     pub(super) label_rows: usize,
     pub(super) has_route: bool,
     has_hops: bool,
+    /// Whether this is the tree of the chart, whose piles are too narrow for IDs.
+    pub(super) has_lifelines: bool,
     /// The index of the column that contains this node, or `None` if this node is the center or is not on the map.
     pub(super) own_column: Option<usize>,
     depths: Vec<usize>,
@@ -152,19 +157,23 @@ impl<'a> Grid<'a> {
         grid
     }
 
-    /// Creates the grid for leaves that have been placed already. Each has a row for its name, and one below that.
-    pub(super) fn for_leaves(
+    /// Creates the grid for the columns of the chart, which have been placed already.
+    pub(super) fn for_lanes(
         tree: &'a Tree,
         theme: &'a Theme,
         width: usize,
-        (columns, spans): (Vec<Column>, Vec<Range<usize>>),
-        is_tall: bool,
+        columns: Vec<Column>,
+        spans: Vec<Range<usize>>,
     ) -> Self {
-        let budget = RowBudget { has_heading: is_tall, ..RowBudget::default() };
-        let grid = Self::with_columns(tree, theme, width, columns, &budget);
-        let step = 1 + usize::from(is_tall);
-        let fork_rows = grid.depths.iter().max().map_or(0, |depth| (depth + 1) * step);
-        Self { spans, step, ground: grid.top + fork_rows + 1, leaf_rows: vec![LeafRow::Claim, LeafRow::Id], ..grid }
+        Self { spans, has_lifelines: true, ..Self::with_columns(tree, theme, width, columns, &RowBudget::default()) }
+    }
+
+    /// Makes the tree as low as its forks allow, and scales the piles to that height.
+    pub(super) fn stand_on_ground(&mut self, top: usize, step: usize) {
+        let rows = self.needed_rows(FLAT, step) + step - 1;
+        self.top = top;
+        self.ground = top + rows;
+        (self.scale, self.step) = self.choose_scale(rows, step..=step);
     }
 
     /// Places the columns from left to right. The heights are placeholders until [`Self::divide_rows`] sets them.
@@ -187,6 +196,7 @@ impl<'a> Grid<'a> {
             label_rows: 0,
             has_route: budget.has_route,
             has_hops: budget.has_hops,
+            has_lifelines: false,
             step: 1,
         }
     }
@@ -223,7 +233,7 @@ impl<'a> Grid<'a> {
     }
 
     /// Returns at most `limit` rows that explain where a leaf stands: the start of its hash, or its distance.
-    fn position_rows(&self, limit: usize) -> Vec<LeafRow> {
+    pub(super) fn position_rows(&self, limit: usize) -> Vec<LeafRow> {
         match (self.tree.short_ids(), limit) {
             (_, 0) => Vec::new(),
             (Some(ids), 1) => vec![LeafRow::Distance(ids)],
@@ -253,14 +263,15 @@ impl<'a> Grid<'a> {
     /// `ground`. A small tree is not stretched to fill its rows.
     fn divide_rows(&mut self, rows: usize, label_rows: usize) {
         self.label_rows = label_rows;
-        (self.scale, self.step) = self.choose_scale(rows - label_rows);
+        let max_step = if self.tree.is_lone() { MAX_LONE_STEP } else { MAX_STEP };
+        (self.scale, self.step) = self.choose_scale(rows - label_rows, 1..=max_step);
         let with_stems = self.needed_rows(self.scale, self.step) + self.step - 1;
         self.ground = self.top + with_stems.min(rows - label_rows);
     }
 
     /// Returns the most detailed scale at which all piles fit into `rows`, and the largest step (the rows from one fork
     /// to the next) that leaves room for the piles.
-    fn choose_scale(&self, rows: usize) -> (Scale, usize) {
+    fn choose_scale(&self, rows: usize, steps: RangeInclusive<usize>) -> (Scale, usize) {
         let width = self.piles().map(|index| self.spans[index].len()).min().unwrap_or(MAX_PILE_WIDTH);
         let glyph_scales = |stride: usize| {
             // Count a full stride for the last glyph of a row too, so that the gap between two piles is wider than the
@@ -273,17 +284,15 @@ impl<'a> Grid<'a> {
             kinds.push((MIN_BRAILLE_WIDTH..=width).map(|width| Scale::Braille { width }).collect());
         }
 
-        let max_step = if self.tree.is_lone() { MAX_LONE_STEP } else { MAX_STEP };
         for scales in kinds {
-            for step in (1..=max_step).rev() {
+            for step in steps.clone().rev() {
                 if let Some(scale) = scales.iter().find(|scale| self.needed_rows(**scale, step) <= rows) {
                     return (*scale, step);
                 }
             }
         }
 
-        let flat = Scale::Bars { per_row: usize::MAX };
-        let step = if self.needed_rows(flat, 2) <= rows { 2 } else { 1 };
+        let step = if steps.contains(&2) && self.needed_rows(FLAT, 2) <= rows { 2 } else { 1 };
         let per_row = |index: usize| self.columns[index].count.div_ceil(rows - self.depths[index] * step - 2);
         (Scale::Bars { per_row: self.piles().map(per_row).max().unwrap_or(1) }, step)
     }

@@ -106,7 +106,7 @@ pub(super) fn draw_heading(drawing: &mut Drawing, grid: &Grid) {
 }
 
 /// Writes the hash of the center beside the first fork, if there is room.
-fn draw_trunk_label(drawing: &mut Drawing, grid: &Grid) {
+pub(super) fn draw_trunk_label(drawing: &mut Drawing, grid: &Grid) {
     let Grid { tree, theme, .. } = *grid;
     let depth = u16::try_from(tree.levels.len()).unwrap_or(u16::MAX).next_multiple_of(4);
     let count = depth.clamp(MIN_TRUNK_BITS, 2 * MIN_TRUNK_BITS);

@@ -52,24 +52,30 @@ fn draw_node(drawing: &mut Drawing, grid: &Grid, index: usize, node: &Node) {
             LeafRow::Id if has_claim => Line::styled(node.name.id.clone(), theme.quiet),
             LeafRow::Id if y == grid.ground => Line::styled(node.name.id.clone(), name_style(grid, node)),
             LeafRow::Id => continue,
-            LeafRow::Bits(count) => format_bits(grid, &position, *count),
             LeafRow::ShortId(ids) => {
                 let id = ids.id_of(&position);
                 let is_repeated = node.name.id == ids.format(id) || grid.spans[index].len() < ids.bits().into();
                 Line::styled(if is_repeated { format!("n{id}") } else { ids.format(id) }, theme.quiet)
             }
-            LeafRow::Distance(ids) => {
-                let widest = bits::format_distance(*ids, &tree.position, &tree.position).len() + 2;
-                Line::raw(if widest <= grid.spans[index].len() {
-                    bits::format_distance(*ids, &position, &tree.position)
-                } else {
-                    ids.distance(&position, &tree.position).to_string()
-                })
-            }
+            LeafRow::Bits(_) | LeafRow::Distance(_) => format_position(grid, index, *row),
         };
         drawing.put_centered(grid, index, y, line);
     }
     drawing.on_click(grid.spans[index].clone(), grid.ground - 1..grid.ground + grid.leaf_rows.len(), node.on_click);
+}
+
+/// Returns the start of a leaf's hash, or its distance, if `row` shows one of them.
+pub(super) fn format_position(grid: &Grid, index: usize, row: LeafRow) -> Line<'static> {
+    let position = &grid.columns[index].near.sample;
+    let center = &grid.tree.position;
+    match row {
+        LeafRow::Bits(count) => format_bits(grid, position, count),
+        LeafRow::Distance(ids) if bits::format_distance(ids, center, center).len() + 2 <= grid.spans[index].len() => {
+            Line::raw(bits::format_distance(ids, position, center))
+        }
+        LeafRow::Distance(ids) => Line::raw(ids.distance(position, center).to_string()),
+        LeafRow::Claim | LeafRow::Id | LeafRow::ShortId(_) => Line::default(),
+    }
 }
 
 /// Returns a leaf's name, or its ID if it has none. A name that looks like something else is put in parentheses.

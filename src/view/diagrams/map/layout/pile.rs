@@ -118,9 +118,30 @@ fn format_count(grid: &Grid, index: usize) -> String {
     }
 }
 
+/// Adds the unit to the count in row `y`, if the cells beside the pile are free.
+pub(super) fn add_unit(drawing: &mut Drawing, grid: &Grid, index: usize, y: usize) {
+    let count = grid.columns[index].count;
+    let Some(bare) = drawing.take(grid.spans[index].clone(), y) else { return };
+    let label = format!("{count} {}", grid.tree.unit);
+    let x = grid.stem_x(index) - (label.len() - 1) / 2;
+    if count > 1 && drawing.is_free(&(x - 1..x + label.len() + 1), y) {
+        drawing.put(x, y, label);
+    } else {
+        drawing.pieces.push(bare);
+    }
+}
+
 impl Pile<'_> {
     fn width(&self) -> usize {
         self.grid.spans[self.index].len()
+    }
+
+    fn name(&self, node: &Node) -> String {
+        if self.grid.has_lifelines {
+            node.name.word(self.width() - 1).to_owned()
+        } else {
+            node.name.fit_with_id(self.width() - 2)
+        }
     }
 
     /// Returns the index in `nodes` of the node that most needs its name below the ground, if any does.
@@ -128,12 +149,16 @@ impl Pile<'_> {
     /// This node comes first, then the selected one, the route and the providers.
     fn next_to_name(&self, is_above_you: bool, may_name_provider: bool) -> Option<usize> {
         let tree = self.grid.tree;
-        let find = |predicate: fn(&Node) -> bool| self.nodes.iter().position(|(_, node)| predicate(node));
+        let find = |predicate: fn(&Node) -> bool| {
+            self.nodes.iter().position(|(_, node)| predicate(node) && text::width(&self.name(node)) < self.width())
+        };
         let has_glyphs = self.glyph_layout(is_above_you).is_some();
         let provider = if may_name_provider { find(|node| node.mark == Mark::Provider) } else { None };
 
         // A bare `■` below "you" would be taken for this node's copy, so a holder there needs its name.
-        let names_holders = is_above_you && !has_glyphs && !tree.hides_names && provider.is_none();
+        // In the chart, a holder in a pile is the publisher or has an old copy, and the rows name it too.
+        let is_ambiguous = is_above_you && !has_glyphs && !tree.hides_names && provider.is_none();
+        let names_holders = is_ambiguous || self.grid.has_lifelines;
         let holder = if names_holders { find(|node| node.mark.is_copy()) } else { None };
 
         // A node of the route does not get the last free row if a provider or the marks of a mass need that row,
@@ -160,8 +185,8 @@ impl Pile<'_> {
             provider_count += usize::from(node.mark == Mark::Provider);
             let mark = tree.drawn_mark(node);
             drawing.marks.insert(mark);
-            let blank = if text::width(&node.name.id) + 2 <= self.width() { " " } else { "" };
-            let name = Span::styled(node.name.fit_with_id(self.width() - 2), name_style(self.grid, node));
+            let name = Span::styled(self.name(node), name_style(self.grid, node));
+            let blank = if name.width() + 2 <= self.width() { " " } else { "" };
             let line = Line::from(vec![self.grid.glyph(self.index, mark), Span::raw(blank), name]);
             let cells = drawing.put_centered(self.grid, self.index, self.note_y, line);
             drawing.on_click(cells, self.note_y..self.note_y + 1, node.on_click);

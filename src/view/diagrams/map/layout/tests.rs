@@ -10,7 +10,7 @@ use crate::view::{
     diagrams::map::tree::{Bracket, Center, Node, Request},
     widgets::{bits, names::Label},
 };
-use kadscope_engine::dht::{Distance, Position};
+use kadscope_engine::dht::{Distance, PeerId, Position};
 
 const CASE_COUNT: u64 = 500;
 const LISTED_COUNT: usize = 48;
@@ -105,7 +105,8 @@ fn add_nodes(tree: &mut Tree, distances: &[Distance], rng: &mut Rng) {
         };
         let name =
             Label { claim: (rank % 3 == 1).then(|| "c".repeat(rank)), ..Label::plain("n".repeat(tree.id_width)) };
-        tree.nodes.insert(*distance, Node { mark, name, is_selected: rank == 7, on_click: None });
+        tree.nodes
+            .insert(*distance, Node { peer: PeerId::random(), mark, name, is_selected: rank == 7, on_click: None });
     }
     tree.listed_until = distances.iter().take(LISTED_COUNT).next_back().copied();
 

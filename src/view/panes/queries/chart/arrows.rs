@@ -1,19 +1,25 @@
 //! Describes each request as an arrow, with its response in words.
 
-use std::time::Duration;
+use std::{collections::HashSet, time::Duration};
 
 use crate::{
-    ui::lists::requests::{MAX_WAIT, returns_own_value},
-    view::{Scene, widgets::text},
+    ui::lists::requests::MAX_WAIT,
+    view::{
+        Scene,
+        diagrams::{
+            lookup::{failure_word, referral_path},
+            map::Leaves,
+        },
+        widgets::{query_status::next_peers, text},
+    },
 };
 use kadscope_engine::{
-    dht::{Direction, Failure, PeerId, Reply, RpcKind},
-    event::{RecordKind, StoreCheck},
-    format::{format_peer_count, pluralize},
+    dht::{Direction, Failure, Kind, PeerId, Reply, RpcKind},
+    event::{RecordKind, StoreOutcome},
+    format::pluralize,
     state::{
         Query,
-        previews::preview,
-        requests::{ReceivedRequest, SentRequest, SentStatus},
+        log::{Entry, Received, Request, Response, Stage},
     },
 };
 
@@ -21,8 +27,16 @@ pub(super) struct Arrow {
     pub(super) from: PeerId,
     pub(super) to: PeerId,
     pub(super) message: Message,
-    pub(super) response: Response,
+    /// The part of its query that the request belongs to.
+    pub(super) stage: Option<Stage>,
+    /// The peer that first suggested the recipient.
+    pub(super) referrer: Option<PeerId>,
+    pub(super) outcome: Outcome,
+    /// The rest of a sentence about the recipient, longest first.
+    pub(super) wordings: Vec<String>,
     pub(super) time: Option<Duration>,
+    pub(super) is_slow: bool,
+    pub(super) importance: Importance,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -32,151 +46,186 @@ pub(super) enum Message {
     Values(usize),
 }
 
-/// What has become of a request. Words are the rest of a sentence about its recipient, in several lengths.
-pub(super) enum Response {
-    /// The request has been open for this long.
-    Awaited(Duration),
-    Failed(String),
-    /// The recipient has stored the value, or returned it.
-    Value(Vec<String>),
-    Other(Vec<String>),
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Outcome {
+    /// The paused query sends the request in its next step.
+    Next,
+    Awaited,
+    Failed,
+    /// The recipient has stored the record, or returned it.
+    Record,
+    /// The recipient has returned this peer, which is closer to the key.
+    Suggested(PeerId),
+    Other,
 }
 
-impl Response {
-    fn value(words: &str) -> Self {
-        Self::Value(vec![words.to_owned()])
-    }
+/// The least important arrows are folded first.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum Importance {
+    DeadEnd,
+    /// The response is a referral on the way to the result.
+    Path,
+    Result,
+}
 
-    fn other(wordings: &[&str]) -> Self {
-        Self::Other(wordings.iter().map(|words| (*words).to_owned()).collect())
-    }
+/// What has become of a request, and its wordings.
+type Description = (Outcome, Vec<String>);
 
-    fn failed(failure: &Failure) -> Self {
-        Self::Failed(text::escape(&failure.to_string()).into_owned())
-    }
-
-    fn found(value: Option<&[u8]>) -> Self {
-        let quoted = value.map(|value| format!("had “{}”", text::escape(&preview(value))));
-        Self::Value(quoted.into_iter().chain(["had it".to_owned()]).collect())
-    }
-
-    /// Describes a response to a request that looks something up.
-    fn to_lookup(kind: RpcKind, reply: Reply) -> Self {
-        match (reply, kind) {
-            (Reply::Value, _) => Self::found(None),
-            (Reply::Providers(count @ 1..), _) => {
-                Self::other(&[&format!("named {}", pluralize(count, "provider")), &format!("named {count}")])
-            }
-            (_, RpcKind::GetValue) => Self::other(&["had no copy", "had none"]),
-            (_, RpcKind::GetProviders) => Self::other(&["named no provider", "named none"]),
-            (Reply::Closer(count @ 1..), _) => {
-                Self::other(&[&format!("named {}", format_peer_count(count)), &format!("named {count}")])
-            }
-            _ => Self::other(&["named nobody", "named 0"]),
-        }
-    }
+fn describe(outcome: Outcome, wordings: &[&str]) -> Description {
+    (outcome, wordings.iter().map(|words| (*words).to_owned()).collect())
 }
 
 impl Arrow {
-    pub(super) fn for_handover(scene: &Scene, peer: PeerId, direction: Direction, count: usize) -> Self {
-        let own = scene.state.session.peer;
-        let (from, to) = if direction == Direction::Out { (own, peer) } else { (peer, own) };
-        let response = Response::value(if count == 1 { "got it" } else { "got them" });
-        Self { from, to, message: Message::Values(count), response, time: None }
-    }
-
-    pub(super) fn for_received(scene: &Scene, request: &ReceivedRequest) -> Self {
-        let response = match (request.reply, request.kind) {
-            (Some(Reply::Stored), RpcKind::PutValue) => Response::value("stored it"),
-            (Some(Reply::Stored), _) => Response::other(&["noted it"]),
-            (Some(Reply::Refused), _) => Response::Failed("refused it".to_owned()),
-            _ if returns_own_value(scene.state, request) => Response::other(&["kept yours"]),
-            (Some(Reply::Ignored), _) => Response::other(&["ignored it"]),
-            (Some(Reply::Passed) | None, _) => Response::other(&["got it"]),
-            (Some(reply), kind) => Response::to_lookup(kind, reply),
-        };
-        let message = Message::Request(request.kind);
-        Self { from: request.peer, to: scene.state.session.peer, message, response, time: None }
-    }
-
-    /// Returns the arrows of a query in the order of sending.
-    pub(super) fn for_query(scene: &Scene, query: &Query) -> Vec<Self> {
-        let state = scene.state;
-        let arrow = |to: PeerId, kind: RpcKind, response: Response, time: Option<Duration>| Self {
-            from: state.session.peer,
+    fn new(from: PeerId, to: PeerId, message: Message, (outcome, wordings): Description) -> Self {
+        let importance = Importance::Result;
+        Self {
+            from,
             to,
-            message: Message::Request(kind),
-            response,
-            time,
-        };
-
-        let mut arrows = Vec::new();
-        let later = state.requests.outbound.newest_first().take_while(|request| request.at >= query.started);
-        for request in later.filter(|request| request.query == Some(query.id)) {
-            let time = match request.status {
-                SentStatus::Responded { response_time, .. } => Some(response_time),
-                _ => None,
-            };
-            arrows.extend(
-                describe_sent(scene, query, request).map(|response| arrow(request.peer, request.kind, response, time)),
-            );
+            message,
+            stage: None,
+            referrer: None,
+            outcome,
+            wordings,
+            time: None,
+            is_slow: false,
+            importance,
         }
-        arrows.reverse();
+    }
 
-        let is_about_value = RecordKind::for_query(query.kind) == RecordKind::Value;
-        let kind = if is_about_value { RpcKind::GetValue } else { RpcKind::GetProviders };
-        let checked = query.outcome.unconfirmed.iter();
-        arrows.extend(checked.map(|peer| arrow(*peer, kind, describe_check(scene, query, peer, kind), None)));
+    pub(super) fn for_handover(node: PeerId, peer: PeerId, direction: Direction, count: usize) -> Self {
+        let (from, to) = if direction == Direction::Out { (node, peer) } else { (peer, node) };
+        let words = if count == 1 { "got it" } else { "got them" };
+        Self::new(from, to, Message::Values(count), describe(Outcome::Record, &[words]))
+    }
+
+    pub(super) fn for_received(node: PeerId, request: &Received) -> Self {
+        Self::new(request.from, node, Message::Request(request.kind), describe_received(request))
+    }
+
+    pub(super) fn for_sent(scene: &Scene, leaves: &Leaves, query: &Query, entry: &Entry, request: &Request) -> Self {
+        let description = describe_sent(scene, leaves, query, entry, request);
+        let is_slow = request.is_slow || request.response == Response::Failed(Failure::TimedOut);
+        let is_plain = matches!(description.0, Outcome::Suggested(_) | Outcome::Other) && !is_slow;
+        let is_lookup = matches!(request.stage, Stage::Hop(_));
+        Self {
+            stage: Some(request.stage),
+            referrer: request.referrer.filter(|_| is_lookup),
+            time: request.time,
+            is_slow,
+            importance: if is_plain && is_lookup { Importance::DeadEnd } else { Importance::Result },
+            ..Self::new(entry.node, request.to, Message::Request(request.kind), description)
+        }
+    }
+
+    /// Returns the requests that a paused query sends in its next step.
+    pub(super) fn for_next_step(scene: &Scene, query: &Query) -> Vec<Self> {
+        let Some(lookup) = query.lookup() else { return Vec::new() };
+        let (read, write) = match RecordKind::for_query(query.kind) {
+            RecordKind::Value => (RpcKind::GetValue, RpcKind::PutValue),
+            RecordKind::Provider => (RpcKind::GetProviders, RpcKind::AddProvider),
+        };
+        let mut arrows = Vec::new();
+        for peer in next_peers(scene, query) {
+            let hop = Stage::Hop(lookup.peer(&peer).map_or(1, |peer| peer.depth.saturating_add(1)));
+            let (kind, stage) = match (query.kind, lookup.has_response_from(&peer)) {
+                (kind, true) if kind.stores() => (write, Stage::Store),
+                (_, true) => (read, Stage::Check),
+                (Kind::Get | Kind::Providers, false) => (read, hop),
+                (_, false) => (RpcKind::FindNode, hop),
+            };
+            let description = describe(Outcome::Next, &["is next"]);
+            let arrow = Self::new(scene.state.session.peer, peer, Message::Request(kind), description);
+            arrows.push(Self { stage: Some(stage), ..arrow });
+        }
         arrows
     }
 }
 
-/// Returns `None` for a request that was not sent because its lookup had ended.
-fn describe_sent(scene: &Scene, query: &Query, request: &SentRequest) -> Option<Response> {
-    let peer = &request.peer;
-    let age = scene.now.since(request.at);
-    Some(match (&request.status, request.kind) {
-        (SentStatus::Dialing | SentStatus::Waiting { .. }, _) if age > MAX_WAIT => {
-            Response::Failed("no result".to_owned())
-        }
-        (SentStatus::Dialing | SentStatus::Waiting { .. }, _) => Response::Awaited(age),
-        (SentStatus::Announced, _) => Response::other(&["was told"]),
-        (SentStatus::Failed(failure), _) => Response::failed(failure),
-        (SentStatus::NotSent, RpcKind::PutValue | RpcKind::AddProvider) => Response::Failed("not sent".to_owned()),
-        (SentStatus::NotSent, _) => return None,
-        (SentStatus::Responded { .. }, RpcKind::PutValue) => {
-            if query.stored_at.contains(peer) && query.confirmed_stores().all(|confirmed| confirmed != peer) {
-                Response::other(&["only acknowledged it", "replied"])
-            } else {
-                Response::value("stored it")
-            }
-        }
-        (SentStatus::Responded { reply: Some(Reply::Value), .. }, _) => Response::found(query.value_returned_by(peer)),
-        (SentStatus::Responded { reply: Some(Reply::Providers(1)), .. }, _) if query.providers.iter().eq([peer]) => {
-            Response::other(&["named itself", "named 1"])
-        }
-        (SentStatus::Responded { reply, peer_count, .. }, kind) => {
-            Response::to_lookup(kind, reply.unwrap_or(Reply::Closer(*peer_count)))
-        }
-    })
+/// Raises the referrals that led to the holders of a query's record, or else to the closest peers.
+pub(super) fn mark_path(query: &Query, arrows: &mut [Arrow]) {
+    let Some(lookup) = query.lookup() else { return };
+    let mut ends: Vec<_> =
+        lookup.peers.values().filter(|peer| peer.has_record || peer.store_status.is_some()).collect();
+    let mut path = HashSet::new();
+    if ends.is_empty() {
+        ends.extend(lookup.closest_responders());
+        path.extend(ends.iter().map(|peer| peer.id));
+    }
+    for end in ends {
+        path.extend(referral_path(lookup, end).iter().filter_map(|peer| peer.referrer));
+    }
+    for arrow in arrows.iter_mut().filter(|arrow| path.contains(&arrow.to)) {
+        arrow.importance = arrow.importance.max(Importance::Path);
+    }
 }
 
-/// Describes the direct request with which `copies` or a doubtful `put` has checked a peer.
-fn describe_check(scene: &Scene, query: &Query, peer: &PeerId, kind: RpcKind) -> Response {
-    if query.has_pending_checks() {
-        return Response::Awaited(scene.now.since(query.finished.unwrap_or(scene.now)));
+fn describe_sent(scene: &Scene, leaves: &Leaves, query: &Query, entry: &Entry, request: &Request) -> Description {
+    let age = scene.now.since(entry.at);
+    match &request.response {
+        Response::Awaited if age <= MAX_WAIT => (Outcome::Awaited, vec![format!("{} s", age.as_secs())]),
+        Response::Awaited | Response::Unknown => describe(Outcome::Failed, &["no result"]),
+        Response::NotSent => describe(Outcome::Failed, &["not sent"]),
+        Response::Failed(failure) => describe_failure(failure),
+        Response::Peers { closer: Some(peer), .. } if request.stage != Stage::Check => {
+            let name = leaves.name(peer);
+            (Outcome::Suggested(*peer), vec![format!("suggested {name}"), format!("→ {name}")])
+        }
+        Response::Peers { .. } => describe_empty(request.kind),
+        Response::Value(value) => {
+            let quoted = value.as_ref().map(|value| format!("had “{}”", text::escape(value)));
+            (Outcome::Record, quoted.into_iter().chain(["had it".to_owned()]).collect())
+        }
+        Response::Providers { count: 1, is_itself: true } => describe(Outcome::Record, &["provides it"]),
+        Response::Providers { count, .. } => describe_providers(*count),
+        Response::Announced => describe(Outcome::Other, &["was told"]),
+        Response::Acknowledged => describe(Outcome::Other, &["acknowledged it", "acknowledged", "replied"]),
+        Response::Stored => describe(Outcome::Record, &["stored it"]),
+        Response::KeptOther if request.stage == Stage::Check => {
+            describe(Outcome::Other, &["had another value", "differed"])
+        }
+        Response::KeptOther => describe(Outcome::Other, &["kept another value", "kept another"]),
+        Response::Discarded if query.is_attacker(&request.to) => describe(Outcome::Failed, &["discarded it°"]),
+        Response::Discarded => describe(Outcome::Failed, &["did not keep it", "not kept"]),
     }
-    if let Some(copy) = query.copies.iter().flat_map(|copies| &copies.closest).find(|copy| copy.peer == *peer) {
-        return match (&copy.failure, &copy.value) {
-            (Some(failure), _) => Response::failed(failure),
-            (None, Some(value)) => Response::found(Some(value)),
-            (None, None) => Response::to_lookup(kind, Reply::Providers(copy.provider_count())),
+}
+
+fn describe_failure(failure: &Failure) -> Description {
+    describe(Outcome::Failed, &[&text::escape(&failure.to_string()), failure_word(Some(failure))])
+}
+
+/// Describes a response that has neither a record nor a closer peer.
+fn describe_empty(kind: RpcKind) -> Description {
+    match kind {
+        RpcKind::GetValue => describe(Outcome::Other, &["had no copy", "had none"]),
+        RpcKind::GetProviders => describe(Outcome::Other, &["knew no provider", "knew none"]),
+        _ => describe(Outcome::Other, &["knew none closer", "had no lead"]),
+    }
+}
+
+fn describe_providers(count: usize) -> Description {
+    if count == 0 {
+        return describe_empty(RpcKind::GetProviders);
+    }
+    describe(Outcome::Record, &[&format!("knew {}", pluralize(count, "provider")), &format!("knew {count}")])
+}
+
+fn describe_received(request: &Received) -> Description {
+    if let Some(value) = &request.value {
+        return match value.outcome {
+            StoreOutcome::Stored | StoreOutcome::Replaced => describe(Outcome::Record, &["stored it"]),
+            StoreOutcome::Held => describe(Outcome::Record, &["had it already", "had it"]),
+            StoreOutcome::KeptOwn | StoreOutcome::KeptOther => describe(Outcome::Other, &["kept another"]),
+            StoreOutcome::Declined => describe(Outcome::Failed, &["declined"]),
         };
     }
-    match query.store_checks.as_ref().and_then(|checks| checks.get(peer)) {
-        Some(StoreCheck::Same) => Response::found(None),
-        Some(StoreCheck::Different) => Response::other(&["had another value", "differed"]),
-        Some(StoreCheck::Missing) => Response::to_lookup(kind, Reply::Closer(0)),
-        Some(StoreCheck::Unknown) | None => Response::Failed("no result".to_owned()),
+    match (request.reply, request.kind) {
+        (Some(Reply::Stored), RpcKind::PutValue) => describe(Outcome::Other, &["acknowledged it", "acknowledged"]),
+        (Some(Reply::Stored), _) => describe(Outcome::Other, &["noted it"]),
+        (Some(Reply::Refused), _) => describe(Outcome::Failed, &["refused it"]),
+        (Some(Reply::Ignored), _) => describe(Outcome::Other, &["ignored it"]),
+        (Some(Reply::Passed) | None, _) => describe(Outcome::Other, &["got it"]),
+        (Some(Reply::Value), _) => describe(Outcome::Record, &["had it"]),
+        (Some(Reply::Providers(count)), _) => describe_providers(count),
+        (Some(_), kind) => describe_empty(kind),
     }
 }

@@ -1,28 +1,26 @@
-//! Describes the entries of the timeline as groups of rows: a title, and the arrows or marks that belong to it.
+//! Describes the entries of the log as groups of rows: a title, and the arrows or marks that belong to it.
 
 use ratatui::{style::Style, text::Span};
 
-use super::{
-    arrows::Arrow,
-    timeline::{Entry, is_long_run, requests},
-};
+use super::arrows::{Arrow, mark_path};
 use crate::{
     ui::{ClickTarget, Pane, Row},
     view::{
         Scene,
-        diagrams::map::{Spacing, leaf_name},
+        diagrams::map::Leaves,
         panes::queries::{self, MAX_KEY_WIDTH, incoming, rows::is_background},
-        widgets::{query_status, text},
+        widgets::{names::MAX_NAMED, query_status, text},
     },
 };
 use kadscope_engine::{
-    dht::{Direction, Key, Kind, PeerId, Reply, Timestamp},
+    dht::{Direction, Key, PeerId, Reply, Timestamp},
     format::pluralize,
     state::{
         Query,
-        peers::turnover::{Turnover, TurnoverKind},
-        records::key_watch::CopyChange,
-        requests::Incoming,
+        log::{
+            self, CopyChange, CopyChangeKind, DemoChange, DemoChangeKind, EntryKind, Received, Stage, Turnover,
+            TurnoverKind,
+        },
     },
 };
 
@@ -34,11 +32,17 @@ pub(super) struct Group {
     pub(super) style: Style,
     pub(super) target: Option<ClickTarget>,
     pub(super) arrows: Vec<Arrow>,
+    pub(super) cut_off: CutOff,
     pub(super) marks: Option<Marks>,
-    /// Whether the group is gray, because it is about another key or the node's own routine.
-    pub(super) is_aside: bool,
-    /// Whether the arrows of the lookup may be folded into the title.
-    pub(super) is_finished_put: bool,
+    /// Whether the arrows are labeled with their hops.
+    pub(super) has_hops: bool,
+}
+
+/// The requests of a lookup that had no result when it ended.
+#[derive(Clone, Copy, Default)]
+pub(super) struct CutOff {
+    pub(super) count: usize,
+    pub(super) sent: usize,
 }
 
 /// The same glyph on one or more lifelines.
@@ -49,107 +53,168 @@ pub(super) struct Marks {
     pub(super) were_alive: Option<bool>,
 }
 
+impl Group {
+    /// Returns whether the group has the requests of a query.
+    pub(super) fn is_query(&self) -> bool {
+        self.cut_off.count > 0 || self.arrows.iter().any(|arrow| arrow.stage.is_some())
+    }
+}
+
 /// Puts entries into words.
 pub(super) struct Narrator<'a> {
     pub(super) scene: &'a Scene<'a>,
-    pub(super) spacing: Spacing,
+    pub(super) leaves: &'a Leaves<'a>,
     pub(super) followed: Option<&'a Query>,
     pub(super) shown_key: Option<Key>,
 }
 
 impl Narrator<'_> {
-    /// Describes the entries that share a title. They are newest first.
-    pub(super) fn describe(&self, entries: &[Entry]) -> Group {
+    pub(super) fn describe(&self, entries: &log::Group) -> Group {
         let blank = Group {
-            at: entries[0].at(),
+            at: entries.at(),
             glyph: Span::styled("←", self.scene.theme.accent),
             titles: Vec::new(),
             style: Style::new(),
             target: None,
             arrows: Vec::new(),
+            cut_off: CutOff::default(),
             marks: None,
-            is_aside: false,
-            is_finished_put: false,
+            has_hops: false,
         };
-        match entries[0] {
-            Entry::Query(query) => self.query(query, blank),
-            Entry::Request(incoming) => self.requests(incoming, entries, blank),
-            Entry::Turnover(turnover) => self.turnover(turnover, entries, blank),
-            Entry::Change(change) => self.change(change, entries, blank),
+        match (&entries.entries[entries.entries.len() - 1].kind, entries.query) {
+            (_, Some(query)) => self.query(query, entries, blank),
+            (EntryKind::Received(newest), _) => self.received(newest, entries, blank),
+            (EntryKind::Turnover(newest), _) => self.turnover(newest, entries, blank),
+            (EntryKind::Copy(newest), _) => self.copy_change(newest, entries, blank),
+            (EntryKind::Demo(change), _) => self.demo_change(change, blank),
+            (EntryKind::Query(_) | EntryKind::Request(_), None) => blank,
         }
     }
 
-    fn name(&self, node: &PeerId) -> String {
-        leaf_name(self.scene, node, self.spacing)
+    fn is_own(&self, entries: &log::Group) -> bool {
+        entries.node() == self.scene.state.session.peer
+    }
+
+    pub(super) fn is_followed(&self, entries: &log::Group) -> bool {
+        self.is_own(entries)
+            && self.followed.zip(entries.query).is_some_and(|(followed, query)| followed.id == query.id)
     }
 
     fn is_other_key(&self, key: &Key) -> bool {
         self.shown_key.as_ref().is_some_and(|shown| shown.bytes() != key.bytes())
     }
 
-    /// Returns a sentence about several nodes with their names, and then with their number.
-    fn titles_about(&self, nodes: &[PeerId], predicate: &str) -> Vec<String> {
-        let names: Vec<String> = nodes.iter().map(|node| self.name(node)).collect();
-        let mut titles = vec![format!("{} {predicate}", names.join(", "))];
-        if let count @ 2.. = nodes.len() {
-            titles.push(format!("{count} nodes {predicate}"));
+    /// Leaves only a gray title. Under the tree of another key, arrows would seem to lead away from their own.
+    fn set_aside(&self, group: Group) -> Group {
+        let style = self.scene.theme.quiet;
+        let glyph = group.glyph.style(style);
+        Group { glyph, style, arrows: Vec::new(), cut_off: CutOff::default(), marks: None, ..group }
+    }
+
+    /// Returns a sentence about `count` nodes with the names of `nodes` if those are all, and then with their number.
+    fn titles_about(&self, nodes: &[PeerId], count: usize, predicate: &str) -> Vec<String> {
+        let mut titles = Vec::new();
+        if nodes.len() == count && (count <= MAX_NAMED || !self.leaves.has_piles()) {
+            let names: Vec<String> = nodes.iter().map(|node| self.leaves.name(node)).collect();
+            titles.push(format!("{} {predicate}", names.join(", ")));
+        }
+        if count > 1 || titles.is_empty() {
+            titles.push(format!("{} {predicate}", pluralize(count, "node")));
         }
         titles
     }
 
-    fn query(&self, query: &Query, blank: Group) -> Group {
+    fn query(&self, query: &Query, entries: &log::Group, blank: Group) -> Group {
         let scene = self.scene;
-        let is_followed = self.followed.is_some_and(|followed| followed.id == query.id);
+        let is_followed = self.is_followed(entries);
+        let mut group = Group {
+            glyph: query_status::glyph(scene, query),
+            titles: self.query_titles(query, entries),
+            style: if is_followed { scene.theme.strong } else { Style::new() },
+            target: self.is_own(entries).then_some(ClickTarget::Lookup(query.id, None)),
+            ..blank
+        };
+        if !is_followed && (is_background(query) || self.is_other_key(&query.key)) {
+            return self.set_aside(group);
+        }
+
+        for (entry, request) in entries.requests() {
+            // A lookup that gave up on a slow peer was held up by it, so that request keeps its arrow.
+            if request.is_cut_off && !request.is_slow {
+                group.cut_off.count += 1;
+                group.cut_off.sent += usize::from(request.is_sent);
+            } else {
+                group.arrows.push(Arrow::for_sent(scene, self.leaves, query, entry, request));
+            }
+        }
+        mark_path(query, &mut group.arrows);
+        sort_by_hop(&mut group, query);
+        group
+    }
+
+    /// Adds the next requests of a paused query to its newest group.
+    pub(super) fn add_next_step(&self, group: &mut Group) {
+        let Some(query) = self.followed else { return };
+        group.arrows.extend(Arrow::for_next_step(self.scene, query));
+        sort_by_hop(group, query);
+    }
+
+    fn query_titles(&self, query: &Query, entries: &log::Group) -> Vec<String> {
+        let scene = self.scene;
         let value = query.sent_value.as_ref().map_or_default(|value| format!(" = {}", text::escape(value)));
-        let arrows = Arrow::for_query(scene, query);
         let mut title = queries::name(scene, query) + &value;
-        if arrows.is_empty() && query.finished.is_some() {
+        if !self.is_own(entries) {
+            title = format!("{}: {title}", self.leaves.name(&entries.node()));
+        }
+        if entries.is_continued() {
+            title += ", continued";
+        } else if query.finished.is_some() && (query.requests == 0 || query.is_routine()) {
             title = format!("{title}: {}", query_status::summary(scene, query));
         }
         let source = query.call.as_ref().and_then(|call| call.source.as_ref());
         let with_source = source.map(|source| format!("{title} · {}", text::escape(source)));
-        Group {
-            glyph: query_status::glyph(scene, query),
-            titles: with_source.into_iter().chain([title]).collect(),
-            style: if is_followed { scene.theme.strong } else { Style::new() },
-            target: Some(ClickTarget::Lookup(query.id, None)),
-            arrows,
-            is_aside: !is_followed && (is_background(query) || self.is_other_key(&query.key)),
-            is_finished_put: query.kind == Kind::Put && query.finished.is_some(),
-            ..blank
-        }
+        with_source.into_iter().chain([title]).collect()
     }
 
-    fn requests(&self, newest: &Incoming, entries: &[Entry], blank: Group) -> Group {
-        let run = requests(entries);
-        let count = run.clone().map(|incoming| incoming.count).sum();
-        let (predicate, arrow) = if !is_long_run(entries) {
-            (incoming::describe(self.scene, newest), Some(Arrow::for_received(self.scene, &newest.request)))
-        } else if run.clone().all(Incoming::is_store) {
-            (format!("stored {}", pluralize(count, "value")), None)
-        } else if run.clone().all(|incoming| incoming.request.reply == Some(Reply::Value)) {
-            (format!("fetched {}", pluralize(count, "value")), None)
+    fn received(&self, newest: &Received, entries: &log::Group, blank: Group) -> Group {
+        let run = entries.entries.iter().filter_map(|entry| match &entry.kind {
+            EntryKind::Received(request) => Some(request),
+            _ => None,
+        });
+        let count = run.clone().map(|request| request.count).sum();
+        let mut predicate = if count == 1 {
+            incoming::describe(self.scene, newest)
+        } else if run.clone().all(Received::is_stored) {
+            format!("stored {}", pluralize(count, "value"))
+        } else if run.clone().all(|request| request.reply == Some(Reply::Value)) {
+            format!("fetched {}", pluralize(count, "value"))
         } else {
-            (format!("sent {}", pluralize(count, "request")), None)
+            format!("sent {}", pluralize(count, "request"))
         };
-        Group {
-            titles: self.titles_about(&[newest.request.peer], &predicate),
-            target: Some(ClickTarget::Row(Pane::Requests, Row::Request(newest.request.number), None)),
-            arrows: arrow.into_iter().collect(),
-            is_aside: run.filter_map(|incoming| incoming.request.key.as_ref()).all(|key| self.is_other_key(key)),
-            ..blank
+        if !self.is_own(entries) {
+            predicate = format!("{predicate} (at {})", self.leaves.name(&entries.node()));
         }
+
+        let number = newest.number.filter(|_| self.is_own(entries));
+        let group = Group {
+            titles: self.titles_about(&[newest.from], 1, &predicate),
+            target: number.map(|number| ClickTarget::Row(Pane::Requests, Row::Request(number), None)),
+            arrows: Vec::from_iter((count == 1).then(|| Arrow::for_received(entries.node(), newest))),
+            ..blank
+        };
+        let mut keys = run.filter_map(|request| request.key.as_ref());
+        if keys.all(|key| self.is_other_key(key)) { self.set_aside(group) } else { group }
     }
 
-    fn turnover(&self, newest: &Turnover, entries: &[Entry], blank: Group) -> Group {
+    fn turnover(&self, newest: &Turnover, entries: &log::Group, blank: Group) -> Group {
         let theme = self.scene.theme;
         let mut group = Group { target: Some(ClickTarget::Row(Pane::Peers, Row::Peer(newest.peer), None)), ..blank };
         let mut nodes = Vec::new();
-        for entry in entries.iter().rev() {
-            let Entry::Turnover(&Turnover { peer, kind, .. }) = *entry else { continue };
+        for entry in &entries.entries {
+            let EntryKind::Turnover(Turnover { peer, kind, .. }) = entry.kind else { continue };
             nodes.push(peer);
             if let TurnoverKind::Handover { direction, count } = kind {
-                group.arrows.push(Arrow::for_handover(self.scene, peer, direction, count));
+                group.arrows.push(Arrow::for_handover(entry.node, peer, direction, count));
             }
         }
 
@@ -159,44 +224,72 @@ impl Narrator<'_> {
             TurnoverKind::Left => ("left", "×", theme.quiet, true),
             TurnoverKind::Lost => ("became unreachable", "×", theme.bad, true),
             TurnoverKind::Handover { direction: Direction::In, .. } => {
-                return Group { titles: self.titles_about(&nodes, "sent copies"), ..group };
+                return Group { titles: self.titles_about(&nodes, nodes.len(), "sent copies"), ..group };
             }
             TurnoverKind::Handover { direction: Direction::Out, .. } => {
                 let glyph = Span::styled("→", theme.accent);
-                return Group { glyph, titles: vec!["you sent copies".to_owned()], ..group };
+                return Group { glyph, titles: self.titles_about(&[entries.node()], 1, "sent copies"), ..group };
             }
         };
-        let titles = self.titles_about(&nodes, predicate);
-        let marks = Marks { glyph: Span::styled(glyph, style), nodes, were_alive: Some(were_alive) };
-        Group { titles, marks: Some(marks), ..group }
+        let titles = self.titles_about(&nodes, nodes.len(), predicate);
+        // A demo knows when its nodes start and stop, which is not when this node notices.
+        let were_alive = (!self.scene.knows_all_nodes()).then_some(were_alive);
+        Group { titles, marks: Some(Marks { glyph: Span::styled(glyph, style), nodes, were_alive }), ..group }
     }
 
-    fn change(&self, newest: &CopyChange, entries: &[Entry], blank: Group) -> Group {
+    fn copy_change(&self, newest: &CopyChange, entries: &log::Group, blank: Group) -> Group {
         let Scene { state, theme, .. } = *self.scene;
-        let changes = entries
-            .iter()
-            .rev()
-            .filter_map(|entry| if let Entry::Change(change) = entry { Some(*change) } else { None });
-        let nodes: Vec<PeerId> = changes.clone().map(|change| change.peer).collect();
+        let peers = entries.entries.iter().filter_map(|entry| match &entry.kind {
+            EntryKind::Copy(change) => Some(change.peer),
+            _ => None,
+        });
+        let nodes: Vec<PeerId> = peers.collect();
         let key = text::escape_key(&state.key_label(&newest.key), MAX_KEY_WIDTH);
         let is_aside = self.is_other_key(&newest.key);
         let titles_with = |predicate: &str| {
-            self.titles_about(&nodes, &if is_aside { format!("{predicate} of {key}") } else { predicate.to_owned() })
+            let predicate = if is_aside { format!("{predicate} of {key}") } else { predicate.to_owned() };
+            self.titles_about(&nodes, nodes.len(), &predicate)
         };
 
-        let titles = match newest.digest {
-            None => titles_with("dropped a copy"),
-            Some(digest) if changes.clone().any(|change| change.is_update) => {
-                let value = state.previews.get(digest).map(|value| format!(" to {}", text::escape(&value)));
-                vec![format!("{key} changed{}", value.unwrap_or_default())]
+        let copy = Span::styled("■", theme.mark);
+        let (titles, glyph) = match newest.kind {
+            CopyChangeKind::Updated => {
+                let value = newest.digest.and_then(|digest| state.previews.get(digest));
+                let value = value.map_or_default(|value| format!(" to {}", text::escape(&value)));
+                (vec![format!("{key} changed{value}")], copy)
             }
-            Some(_) if changes.clone().any(|change| change.had_copy) => titles_with("got the new value"),
-            Some(_) => titles_with("got a copy"),
+            CopyChangeKind::GotNewest => (titles_with("got the new value"), copy),
+            CopyChangeKind::GotCopy => (titles_with("got a copy"), copy),
+            CopyChangeKind::GotOutdated => (titles_with("got an outdated value"), Span::styled("≠", theme.bad)),
+            CopyChangeKind::Dropped => (titles_with("dropped a copy"), Span::styled("□", theme.active)),
         };
-        let glyph =
-            if newest.digest.is_some() { Span::styled("■", theme.mark) } else { Span::styled("□", theme.active) };
         let peer = nodes.iter().find(|node| **node != state.session.peer);
         let target = peer.map(|peer| ClickTarget::Row(Pane::Peers, Row::Peer(*peer), None));
-        Group { titles, target, marks: Some(Marks { glyph, nodes, were_alive: None }), is_aside, ..blank }
+        let group = Group { titles, target, marks: Some(Marks { glyph, nodes, were_alive: None }), ..blank };
+        if is_aside { self.set_aside(group) } else { group }
+    }
+
+    fn demo_change(&self, change: &DemoChange, blank: Group) -> Group {
+        let Scene { demo, theme, .. } = *self.scene;
+        let group = Group { glyph: Span::styled("!", theme.active), ..blank };
+        let (predicate, glyph, were_alive) = match change.kind {
+            DemoChangeKind::Stopped => ("stopped", Span::styled("×", theme.bad), Some(true)),
+            DemoChangeKind::Started => ("started", Span::styled("●", theme.good), Some(false)),
+            DemoChangeKind::CutOff => ("got cut off", Span::styled("◌", theme.active), None),
+            DemoChangeKind::Healed => return Group { titles: vec!["the partition ended".to_owned()], ..group },
+        };
+        let nodes: Vec<PeerId> = change.nodes.iter().filter_map(|index| Some(demo.nodes.get(*index)?.peer)).collect();
+        let titles = self.titles_about(&nodes, change.count, predicate);
+        Group { titles, marks: Some(Marks { glyph, nodes, were_alive }), ..group }
+    }
+}
+
+/// Puts the requests of each hop together. Those of a hop stay in the order of their sending.
+fn sort_by_hop(group: &mut Group, query: &Query) {
+    let is_later_hop = |arrow: &Arrow| matches!(arrow.stage, Some(Stage::Hop(2..)));
+    // Each lookup of a bootstrap counts its own hops.
+    group.has_hops = query.lookups.len() == 1 && group.arrows.iter().any(is_later_hop);
+    if group.has_hops {
+        group.arrows.sort_by_key(|arrow| arrow.stage);
     }
 }

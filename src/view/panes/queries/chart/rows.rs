@@ -1,6 +1,8 @@
-//! Fits the newest groups into the rows below the tree, and draws them on the lifelines.
+//! Draws the rows below the tree, on the lifelines.
 
-use std::collections::HashMap;
+mod arrow;
+
+use std::collections::HashSet;
 
 use ratatui::{
     layout::Rect,
@@ -8,259 +10,223 @@ use ratatui::{
     text::{Line, Span},
 };
 
+use self::arrow::ArrowRow;
 use super::{
-    arrows::{Arrow, Message, Response},
-    groups::{Group, Marks, Narrator},
-    timeline::Timeline,
+    fold::{self, Folded, INDENT, Row, Window},
+    groups::{CutOff, Group, Marks, Narrator},
 };
 use crate::view::{
     Scene,
-    diagrams::map::{Spacing, leaf_name},
+    diagrams::map::Leaves,
     widgets::{
-        canvas::{Canvas, to_u16},
-        line,
+        canvas::{Canvas, split_top, to_u16},
+        frame::Legend,
         query_status::animate_if_running,
         text,
     },
 };
 use kadscope_engine::{
     dht::{PeerId, RpcKind},
-    format::pluralize,
-    state::{PeerStatus, Query},
+    format::{inflect, pluralize},
+    state::PeerStatus,
 };
 
-/// The columns of a title's glyph and the blank after it.
-const INDENT: usize = 2;
 /// The distance from the last lifeline to the responses.
 const RESPONSE_OFFSET: usize = 3;
-/// The columns that a time takes, with the gap before it.
-const TIME_WIDTH: usize = 8;
-/// Responses get times only if they keep this many columns.
-const MIN_RESPONSE_WIDTH: usize = 21;
-/// The columns between two lifelines that a name on an arrow needs besides its own: blanks, dashes and the head.
-const NAME_MARGIN: usize = 5;
-const CUT_NOTE: &str = "↑ earlier";
+const EARLIER_NOTE: &str = "↑ earlier";
+const LATER_NOTE: &str = "↓ later";
 
-enum Row<'g> {
-    Blank,
-    /// A title, with its marks if they leave room for it.
-    Title(&'g Group, Option<&'g Marks>),
-    Marks(&'g Group, &'g Marks),
-    Arrow(&'g Group, &'g Arrow),
+/// A line of text, and the column at which it starts.
+type Piece = (usize, Line<'static>);
+
+/// Draws the rows, and returns how far they can be scrolled.
+pub(super) fn draw(canvas: &mut Canvas, area: Rect, narrator: &Narrator) -> usize {
+    let Narrator { scene, leaves, .. } = *narrator;
+    let scroll = scene.ui.chart_scroll();
+    // The last row says that there are later ones.
+    let (area, last_row) = split_top(area, area.height.saturating_sub(scroll.is_some().into()));
+    let height = usize::from(area.height);
+    let (later, groups) = describe_newest(narrator, height);
+    let window = match scroll {
+        Some(scroll) => fold::scrolled(leaves, &groups, height, scroll.rows),
+        None => fold::present(leaves, &groups, height),
+    };
+
+    let mut painter = Painter::new(scene, leaves);
+    let hidden = later.iter().filter_map(|group| group.marks.as_ref());
+    for marks in hidden.chain(window.below.iter().rev().filter_map(marks_of)) {
+        painter.pass(marks);
+    }
+    painter.draw_lifelines(canvas, last_row);
+    print(canvas, last_row, painter.right_aligned(LATER_NOTE.to_owned(), scene.theme.active));
+    for index in (0..height).rev() {
+        painter.draw_row(canvas, Rect { y: area.y + to_u16(index), height: 1, ..area }, &window, index);
+    }
+
+    if let Some(query) = scene.state.queries.running().find(|query| !query.is_routine()) {
+        animate_if_running(canvas, scene, query);
+    }
+    window.scroll_limit
 }
 
-pub(super) struct Rows<'a> {
+/// Returns the glyphs at the ends of arrows.
+pub(super) fn legend(scene: &Scene) -> Legend {
+    Legend::default().with("●", scene.theme.good, "responded")
+}
+
+/// Returns the groups that began after the user scrolled away, and enough earlier ones to fill the rows. Both are
+/// newest first.
+fn describe_newest(narrator: &Narrator, height: usize) -> (Vec<Group>, Vec<Group>) {
+    let scroll = narrator.scene.ui.chart_scroll();
+    let mut needed = height + scroll.map_or(0, |scroll| scroll.rows) + 2;
+    let mut has_next_step = scroll.is_none();
+    let mut later = Vec::new();
+    let mut groups = Vec::new();
+    for mut entries in narrator.scene.state.log_groups() {
+        if let Some(scroll) = scroll {
+            if entries.entries[0].at > scroll.since {
+                later.push(narrator.describe(&entries));
+                continue;
+            }
+            entries.entries.retain(|entry| entry.at <= scroll.since);
+        }
+        let mut group = narrator.describe(&entries);
+        if has_next_step && narrator.is_followed(&entries) {
+            narrator.add_next_step(&mut group);
+            has_next_step = false;
+        }
+        // A group that is folded keeps its title and a blank line.
+        let rows = if scroll.is_some() { fold::full_height(narrator.leaves, &group) } else { 2 };
+        groups.push(group);
+        if needed == 0 {
+            break;
+        }
+        needed = needed.saturating_sub(rows);
+    }
+    (later, groups)
+}
+
+fn marks_of<'g>(row: &Row<'g>) -> Option<&'g Marks> {
+    match *row {
+        Row::Title(_, marks, _) => marks,
+        Row::Marks(marks) => Some(marks),
+        Row::Blank | Row::Arrow(..) | Row::CutOff(_) => None,
+    }
+}
+
+/// Draws rows from the bottom up.
+struct Painter<'a> {
     scene: &'a Scene<'a>,
-    nodes: &'a [PeerId],
-    spacing: Spacing,
+    leaves: &'a Leaves<'a>,
+    /// The nodes whose lifelines do not reach the current row.
+    absent: HashSet<PeerId>,
 }
 
-impl<'a> Rows<'a> {
-    pub(super) fn new(scene: &'a Scene<'a>, nodes: &'a [PeerId], spacing: Spacing) -> Self {
-        Self { scene, nodes, spacing }
-    }
-
-    pub(super) fn draw(&self, canvas: &mut Canvas, area: Rect, timeline: &Timeline, followed: Option<&'a Query>) {
-        let shown_key = super::target(self.scene, followed).map(|target| target.key);
-        let narrator = Narrator { scene: self.scene, spacing: self.spacing, followed, shown_key };
-        let height = usize::from(area.height);
-        // Each group has a title, so one more than this cannot fit.
-        let mut groups: Vec<Group> =
-            timeline.groups().take(height + 1).map(|entries| narrator.describe(entries)).collect();
-        groups.reverse();
-        self.fold_puts(&mut groups, height);
-
-        let (rows, is_cut) = self.fit(&groups, height);
-        let mut alive: HashMap<PeerId, bool> = self.nodes.iter().map(|node| (*node, self.is_there(node))).collect();
-        for index in (0..height).rev() {
-            let row = Rect { y: area.y + to_u16(index), height: 1, ..area };
-            self.draw_row(canvas, row, rows.get(index).unwrap_or(&Row::Blank), &mut alive, is_cut && index == 0);
-        }
-        if let Some(query) = self.scene.state.queries.running().find(|query| !query.is_routine()) {
-            animate_if_running(canvas, self.scene, query);
-        }
-    }
-
-    fn is_there(&self, node: &PeerId) -> bool {
-        self.scene.state.peers.get(node).is_none_or(|peer| peer.status != PeerStatus::Unreachable && !peer.has_left())
-    }
-
-    fn x(&self, node: &PeerId) -> Option<usize> {
-        self.nodes.iter().position(|other| other == node).map(|index| self.spacing.x(index))
-    }
-
-    /// Returns the columns that a title has before the first of its marks.
-    fn room_before(&self, marks: &Marks) -> Option<usize> {
-        marks.nodes.iter().filter_map(|node| self.x(node)).min().map(|x| x - INDENT - 1)
-    }
-
-    fn rows_of<'g>(&self, group: &'g Group) -> Vec<Row<'g>> {
-        let is_crowded = |marks: &Marks| {
-            self.room_before(marks).is_some_and(|room| group.titles.iter().all(|title| text::width(title) > room))
+impl<'a> Painter<'a> {
+    fn new(scene: &'a Scene<'a>, leaves: &'a Leaves<'a>) -> Self {
+        let is_absent = |node: &PeerId| {
+            if scene.knows_all_nodes() {
+                return scene.is_stopped(node);
+            }
+            scene.state.peers.get(node).is_some_and(|peer| peer.status == PeerStatus::Unreachable || peer.has_left())
         };
-        let mut rows = match &group.marks {
-            Some(marks) if is_crowded(marks) => vec![Row::Title(group, None), Row::Marks(group, marks)],
-            marks => vec![Row::Title(group, marks.as_ref())],
-        };
-        rows.extend(group.arrows.iter().map(|arrow| Row::Arrow(group, arrow)));
-        rows
+        Self { scene, leaves, absent: leaves.lanes().iter().filter_map(|lane| lane.node).filter(is_absent).collect() }
     }
 
-    /// Folds the answered requests of the lookups of finished puts into their titles, oldest first, until all fits.
-    fn fold_puts(&self, groups: &mut [Group], height: usize) {
-        let mut total: usize = groups.iter().map(|group| self.rows_of(group).len()).sum();
-        for group in groups.iter_mut().filter(|group| group.is_finished_put) {
-            if total <= height {
-                break;
-            }
-            let before = group.arrows.len();
-            let lookup = Message::Request(RpcKind::FindNode);
-            group.arrows.retain(|arrow| arrow.message != lookup || !matches!(arrow.response, Response::Other(_)));
-            let folded = before - group.arrows.len();
-            if folded > 0 {
-                group.titles.insert(0, format!("{}, after {folded} {}", group.titles[0], RpcKind::FindNode.word()));
-                total -= folded;
-            }
+    /// Moves above a row with these marks.
+    fn pass(&mut self, marks: &Marks) {
+        match marks.were_alive {
+            Some(true) => self.absent.retain(|node| !marks.nodes.contains(node)),
+            Some(false) => self.absent.extend(&marks.nodes),
+            None => {}
         }
     }
 
-    /// Returns at most `height` rows, and whether earlier ones are left out. A group that is cut keeps its title.
-    fn fit<'g>(&self, groups: &'g [Group], height: usize) -> (Vec<Row<'g>>, bool) {
-        let blocks: Vec<Vec<Row>> = groups.iter().map(|group| self.rows_of(group)).collect();
-        let total: usize = blocks.iter().map(Vec::len).sum();
-        let has_gaps = total + blocks.len() <= height;
-        let mut excess = total.saturating_sub(height);
-
-        let mut rows = Vec::new();
-        for mut block in blocks {
-            let cut = excess.min(block.len());
-            excess -= cut;
-            if cut < block.len() {
-                block.drain(1..=cut);
-                if has_gaps {
-                    rows.push(Row::Blank);
-                }
-                rows.extend(block);
-            }
-        }
-        (rows, total > height)
-    }
-
-    /// Draws one row. Rows are drawn from the bottom up, and `alive` has the nodes whose lifelines reach this one.
-    fn draw_row(&self, canvas: &mut Canvas, area: Rect, row: &Row, alive: &mut HashMap<PeerId, bool>, is_cut: bool) {
+    fn draw_lifelines(&self, canvas: &mut Canvas, area: Rect) {
         let Scene { state, theme, .. } = *self.scene;
-        let mut pieces = Vec::new();
-        for (index, node) in self.nodes.iter().enumerate().filter(|(_, node)| alive[*node]) {
-            let style = if *node == state.session.peer { theme.accent } else { theme.frame };
-            print(canvas, area, self.spacing.x(index), &Line::from(Span::styled("│", style)));
+        for lane in self.leaves.lanes() {
+            let line = match lane.node {
+                None => Span::styled("┊", theme.frame),
+                Some(node) if self.absent.contains(&node) => continue,
+                Some(node) if node == state.session.peer => Span::styled("│", theme.accent),
+                Some(_) => Span::styled("│", theme.frame),
+            };
+            canvas.print(area, area.x + to_u16(lane.x()), area.y, &[line]);
         }
+    }
 
-        let (group, marks) = match *row {
-            Row::Blank => return,
-            Row::Title(group, marks) => {
-                pieces.extend(self.title(group, marks, is_cut));
+    fn draw_row(&mut self, canvas: &mut Canvas, area: Rect, window: &Window, index: usize) {
+        self.draw_lifelines(canvas, area);
+        let row = window.rows.get(index).unwrap_or(&Row::Blank);
+        let has_note = index == 0 && window.has_earlier;
+        let mut pieces = match *row {
+            Row::Blank | Row::Marks(..) => Vec::new(),
+            Row::Title(group, marks, folded) => {
                 if let Some(target) = group.target {
                     canvas.add_click_target(area, target);
                 }
-                (group, marks)
+                let age = (!has_note).then(|| text::format_ago(group.at, self.scene.now));
+                let age = age.map(|age| self.right_aligned(age, self.scene.theme.quiet));
+                [self.title(group, marks, folded)].into_iter().chain(age).collect()
             }
-            Row::Marks(group, marks) => (group, Some(marks)),
-            Row::Arrow(group, arrow) => {
-                pieces.extend(self.arrow(arrow));
-                pieces.extend(self.response(arrow));
-                (group, None)
-            }
+            Row::Arrow(group, arrow) => ArrowRow { painter: self, group, arrow, above: &window.rows[..index] }.pieces(),
+            Row::CutOff(group) => vec![self.cut_off(group.cut_off)],
         };
-        if let Some(Marks { glyph, nodes, were_alive }) = marks {
-            pieces.extend(nodes.iter().filter_map(|node| Some((self.x(node)?, Line::from(glyph.clone())))));
-            alive.extend(nodes.iter().filter_map(|node| Some((*node, (*were_alive)?))));
+        if has_note {
+            pieces.push(self.right_aligned(EARLIER_NOTE.to_owned(), self.scene.theme.quiet));
         }
-        for (x, mut line) in pieces {
-            if group.is_aside {
-                line.spans.iter_mut().for_each(|span| span.style = theme.quiet);
-            }
-            print(canvas, area, x, &line);
+        if let Some(marks) = marks_of(row) {
+            // A mark on the line of a pile would seem to be about all of its nodes.
+            let lanes = marks.nodes.iter().filter_map(|node| self.leaves.leaf_of(node));
+            pieces.extend(lanes.map(|lane| (lane.x(), Line::from(marks.glyph.clone()))));
+            self.pass(marks);
+        }
+        for piece in pieces {
+            print(canvas, area, piece);
         }
     }
 
-    fn title(&self, group: &Group, marks: Option<&Marks>, is_cut: bool) -> [(usize, Line<'static>); 2] {
-        let Scene { theme, now, .. } = *self.scene;
-        let age = if is_cut { CUT_NOTE.to_owned() } else { text::format_ago(group.at, now) };
-        let before_age = self.spacing.width - text::width(&age) - 2 * INDENT;
-        let room = marks.and_then(|marks| self.room_before(marks)).unwrap_or(before_age);
-        // The blank keeps the title from touching a lifeline that it runs across.
-        let title = Span::styled(format!(" {} ", choose(&group.titles, room)), group.style);
-        [(0, Line::from(vec![group.glyph.clone(), title])), self.right_aligned(age, theme.quiet)]
+    fn title(&self, group: &Group, marks: Option<&Marks>, folded: Folded) -> Piece {
+        let suffix = match folded {
+            Folded::Nothing => String::new(),
+            Folded::Lookup(count) => format!(", after {count} {}", RpcKind::FindNode.word()),
+            Folded::Some(count) => format!(", {} folded", pluralize(count, "request")),
+            Folded::All(count) => format!(", {}", pluralize(count, "request")),
+        };
+        let before_age = self.leaves.width() - text::width("10 min ago") - 2 * INDENT;
+        let room = marks.and_then(|marks| fold::room_before(self.leaves, marks)).unwrap_or(before_age);
+        let title = choose(&group.titles, room);
+        let suffix = text::truncate(&suffix, room - text::width(&title)).into_owned();
+        // The last blank keeps the title from touching a lifeline that it runs across.
+        let spans = [
+            group.glyph.clone(),
+            Span::styled(format!(" {title}"), group.style),
+            Span::styled(suffix + " ", self.scene.theme.quiet),
+        ];
+        (0, Line::from_iter(spans))
     }
 
-    fn right_aligned(&self, text: String, style: Style) -> (usize, Line<'static>) {
-        (self.spacing.width - text::width(&text), Span::styled(text, style).into())
+    fn cut_off(&self, CutOff { count, sent }: CutOff) -> Piece {
+        let verb = inflect(count, "was", "were");
+        let wordings = if sent == count {
+            [format!("{count} more {verb} sent, but not needed"), format!("{count} more sent, not needed")]
+        } else if sent == 0 {
+            [format!("{count} more {verb} not needed, and not sent"), format!("{count} more {verb} not sent")]
+        } else {
+            [format!("{count} more not needed, {sent} of them sent"), format!("{count} more not needed, {sent} sent")]
+        };
+        // The row has no arrow, so its words may begin further left.
+        let words = choose(&wordings, (self.leaves.width() - self.response_x()).max(text::width(&wordings[1])));
+        let x = self.response_x().min(self.leaves.width() - text::width(&words));
+        (x - 1, Span::styled(format!(" {words}"), self.scene.theme.quiet).into())
     }
 
-    /// Returns an arrow with its name. One end of it is at the left edge if its peer has no leaf.
-    fn arrow(&self, arrow: &Arrow) -> Vec<(usize, Line<'static>)> {
-        let theme = self.scene.theme;
-        let (name, color) = match arrow.message {
-            Message::Request(kind @ (RpcKind::PutValue | RpcKind::AddProvider)) => {
-                (Span::styled(kind.word(), theme.mark), theme.mark)
-            }
-            Message::Request(kind) => (Span::styled(kind.word(), theme.accent), theme.accent),
-            Message::Values(count) => (Span::styled(pluralize(count, "value"), theme.quiet), theme.mark),
-        };
-        let (dash, style, end) = match arrow.response {
-            Response::Awaited(_) => ("╌", theme.active, None),
-            Response::Failed(_) => ("─", color, Some(Span::styled("×", theme.bad))),
-            Response::Value(_) => ("─", color, Some(Span::styled("■", theme.mark))),
-            Response::Other(_) => ("─", color, None),
-        };
-        let [from, to] = [arrow.from, arrow.to].map(|node| self.x(&node).unwrap_or(0));
-        let is_at_edge = from.min(to) == 0;
-        let is_request = matches!(arrow.message, Message::Request(_));
-        let has_name = is_at_edge || (is_request && name.width() + NAME_MARGIN < self.spacing.pitch);
-
-        let mut spans = vec![Span::styled("●", style)];
-        if has_name {
-            spans.extend([Span::styled(dash, style), Span::styled(format!(" {} ", name.content), name.style)]);
-        }
-        let used: usize = spans.iter().map(Span::width).sum();
-        spans.push(Span::styled(dash.repeat(from.abs_diff(to).saturating_sub(used + 1)), style));
-        spans.push(Span::styled(if to > from { "▶" } else { "◀" }, style));
-        let x = if to > from { from } else { to + usize::from(end.is_none()) };
-        spans.extend(end);
-        if to < from {
-            spans.reverse();
-        }
-        [(x, spans.into())].into_iter().chain((!has_name).then(|| (INDENT, name.into()))).collect()
+    fn response_x(&self) -> usize {
+        self.leaves.lanes().last().map_or(0, |lane| lane.x() + RESPONSE_OFFSET)
     }
 
-    fn response(&self, arrow: &Arrow) -> Vec<(usize, Line<'static>)> {
-        let theme = self.scene.theme;
-        let x = self.spacing.x(self.nodes.len() - 1) + RESPONSE_OFFSET;
-        let has_times = self.spacing.width - x >= MIN_RESPONSE_WIDTH + TIME_WIDTH;
-        let time = arrow.time.filter(|_| has_times).map(text::format_short_duration);
-        let room = self.spacing.width - x - if time.is_some() { TIME_WIDTH } else { 0 };
-
-        let name = leaf_name(self.scene, &arrow.to, self.spacing);
-        let sentence = |wordings: &[String], style: Style| {
-            let words = choose(wordings, room.saturating_sub(text::width(&name) + 1));
-            Line::from(vec![Span::raw(format!("{name} ")), Span::styled(words, style)])
-        };
-        let line = match &arrow.response {
-            Response::Value(wordings) => sentence(wordings, theme.mark),
-            Response::Other(wordings) => sentence(wordings, theme.quiet),
-            Response::Failed(reason) => {
-                Span::styled(choose(&[format!("{name}: {reason}"), reason.clone()], room), theme.bad).into()
-            }
-            Response::Awaited(age) => {
-                let seconds = age.as_secs();
-                let wordings = [format!("waiting for {name}, {seconds} s"), format!("waiting, {seconds} s")];
-                Span::styled(choose(&wordings, room), theme.active).into()
-            }
-        };
-        [(x, line::truncate(line, room))]
-            .into_iter()
-            .chain(time.map(|time| self.right_aligned(time, theme.quiet)))
-            .collect()
+    fn right_aligned(&self, text: String, style: Style) -> Piece {
+        (self.leaves.width() - text::width(&text), Span::styled(text, style).into())
     }
 }
 
@@ -270,6 +236,6 @@ fn choose(wordings: &[String], width: usize) -> String {
     fitting.map_or_default(|wording| text::truncate(wording, width).into_owned())
 }
 
-fn print(canvas: &mut Canvas, row: Rect, x: usize, line: &Line) {
+fn print(canvas: &mut Canvas, row: Rect, (x, line): Piece) {
     canvas.print(row, row.x + to_u16(x), row.y, &line.spans);
 }

@@ -31,6 +31,8 @@ fn distances_are_worked_out_and_a_replay_looks_the_same() {
     live.run("kill 0100", "stopped 0100");
     live.run(&format!("record {recording}"), "recording to");
     live.run("put 1000 hello", "✓ put 1000:");
+    live.wait_for("1010 stored it");
+    live.type_keys(key::F4);
     live.wait_for("1010 ⊕ 1000 = 0010 =  2");
     live.type_keys(key::F6);
     let leaves = wait_for_leaves(&live);
@@ -41,6 +43,8 @@ fn distances_are_worked_out_and_a_replay_looks_the_same() {
     let mut replay = start(&["replay", &recording]);
     replay.wait_for("4-bit IDs");
     replay.type_keys("}");
+    replay.wait_for("1010 stored it");
+    replay.type_keys(key::F4);
     replay.wait_for("1010 ⊕ 1000 = 0010 =  2");
     replay.type_keys(key::F6);
     assert_eq!(wait_for_leaves(&replay), leaves);

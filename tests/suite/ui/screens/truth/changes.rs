@@ -155,11 +155,11 @@ async fn peer_outside_the_table_is_in_both_the_tree_and_the_list_of_copies() {
 }
 
 #[tokio::test]
-async fn tree_stays_below_the_lookup_when_a_node_restarts() {
+async fn chart_stays_when_a_node_restarts() {
     let steps = ["join alice", "join bob", "join carol", "later", "quit carol", "join dave", "alice: put a b"];
     let network = begin(Setup::Regular, &steps).await;
-    let world = network.members["alice"].live().with_lookup_view(LookupView::Timeline);
-    assert_shows(&world.screen(120, 30), "tree of the key");
+    let world = network.members["alice"].live();
+    assert_shows(&world.screen(120, 30), "dave stored it");
 }
 
 #[tokio::test]

@@ -37,7 +37,7 @@ async fn outgrow(command: &str, kind: RecordKind, exit: &str) -> Network {
     let mut network = Network::start(Setup::Regular).await;
     // A peer that comes and goes sooner is only a visitor.
     play(&mut network, &["join alice", "join bob", "later", command]).await;
-    assert_shows(&queries(&alice_in(&network, 60), 80, 24), LOOKUP);
+    assert_shows(&queries(&alice_in(&network, 60).with_pane(Pane::Queries), 80, 24), LOOKUP);
 
     let bob = network.members["bob"].peer();
     play(&mut network, &["join carol", "join dave", "join erin", exit]).await;
@@ -58,11 +58,11 @@ async fn outgrow(command: &str, kind: RecordKind, exit: &str) -> Network {
 async fn tree_says_who_knows_of_a_provider_now() {
     let network = outgrow("alice: provide film", RecordKind::Provider, "quit bob").await;
     let world = alice_in(&network, 20);
-    let picture = view::capture(&world.scene(&Theme::color()), ScreenFormat::Text { diagram_only: true }, 100, 30);
+    let picture = view::capture(&world.scene(&Theme::color()), ScreenFormat::Text { diagram_only: true }, 86, 30);
     assert_shows(&picture, "▣");
     assert_hides(&picture, LOOKUP);
 
-    for (width, height, list_rows) in [(80, 24, 2), (100, 30, 5)] {
+    for (width, height, list_rows) in [(80, 24, 2), (86, 30, 5)] {
         let frame = world.draw(width, height, &Theme::color());
         let pane = frame.pane_text(Pane::Queries);
         let sentence = "You provide “film”. It was also sent to carol, dave and erin, who joined later; bob has left.";
@@ -73,14 +73,14 @@ async fn tree_says_who_knows_of_a_provider_now() {
         assert_hides(&pane, "bootstrap");
         assert!(!frame.buffer[frame.find_all("provide film  ")[0]].modifier.contains(Modifier::BOLD));
     }
-    assert_shows(&queries(&world, 100, 45), LOOKUP);
-    assert_shows(&world.clone().after(Action::Explain).screen(100, 30), "Reading the tree of a key");
+    assert_shows(&queries(&world, 86, 45), LOOKUP);
+    assert_shows(&world.clone().after(Action::Explain).screen(86, 30), "Reading the tree of a key");
     assert_shows(&world.clone().with_pane(Pane::Nodes).screen(120, 30), "sent to all 3 known peers.");
 
-    let frame = world.draw(100, 30, &Theme::color());
+    let frame = world.draw(86, 30, &Theme::color());
     let leaf = frame.find_all("▣")[0];
     let target = *frame.drawn.click_target_at(leaf.x, leaf.y).expect("a leaf is clickable");
-    assert_shows(&queries(&world.clone().after(Action::Click(target)), 100, 30), "├ Peer ");
+    assert_shows(&queries(&world.clone().after(Action::Click(target)), 86, 30), "├ Peer ");
 
     assert_lookup_stays(&world);
     assert_room_is_spent_on_present_nodes(&world);
@@ -100,7 +100,7 @@ fn assert_lookup_stays(world: &World) {
         &browsing,
         &tapped,
     ] {
-        assert_shows(&queries(world, 100, 30), LOOKUP);
+        assert_shows(&queries(world, 86, 30), LOOKUP);
     }
 }
 
@@ -142,7 +142,9 @@ async fn failed_query_keeps_its_lookup() {
     network.await_everywhere(|state| state.peers.iter().all(Peer::has_left)).await;
 
     let world = alice_in(&network, 20);
-    assert_shows(&queries(&world, 80, 24), LOOKUP);
+    let lookup = queries(&world.clone().with_pane(Pane::Queries), 80, 24);
+    assert_shows(&lookup, LOOKUP);
+    assert_shows(&lookup, "quorum");
     assert_shows(&queries(&world, 80, 24), "quorum");
     assert_shows(&world.with_pane(Pane::Nodes).screen(80, 24), "only you, 1 gone");
 }

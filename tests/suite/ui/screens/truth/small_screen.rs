@@ -3,11 +3,8 @@
 use super::{super::*, peers::world_of};
 use crate::common::NodeHarness;
 
-const TREE_TITLE: &str = "tree of the key";
-
-/// Returns the screen with a lookup in place of the chart.
 fn main_screen(node: &NodeHarness) -> Frame {
-    world_of(node).with_lookup_view(LookupView::Timeline).at_prompt().draw(120, 30, &Theme::color())
+    world_of(node).at_prompt().draw(120, 30, &Theme::color())
 }
 
 #[tokio::test]
@@ -21,20 +18,12 @@ async fn three_nodes_keep_their_tree_at_120x30() {
         alice.run_ok(&format!("put key{number} blue")).await;
         alice.wait_for_state(|state| state.queries.running_count() == 0).await;
         let frame = main_screen(&alice);
-        assert_shows(&frame.text(), TREE_TITLE);
-        assert_eq!(frame.leaf_mark("you"), "■", "{}", frame.text());
+        assert_eq!(frame.leaf_mark("@ you"), "■", "{}", frame.text());
         for peer in [&bob, &carol].map(|node| short_id(&node.state.session.peer)) {
             assert_eq!(frame.leaf_mark(&peer), "■", "{}", frame.text());
-            assert_shows(&frame.text(), &format!("■ {peer}"));
+            assert_shows(&frame.text(), &format!("{peer} stored it"));
         }
     }
-    let queries = main_screen(&alice).pane_text(Pane::Queries);
-    assert_eq!(queries.matches(['✓', '←']).count(), 4, "{queries}");
-    assert_hides(&world_of(&alice).with_pane(Pane::Queries).screen(120, 30), TREE_TITLE);
-
-    let _dave = NodeHarness::join(&[&alice], |_| {}).await;
-    alice.wait_for_table_size(3).await;
-    assert_hides(&main_screen(&alice).text(), TREE_TITLE);
 }
 
 #[tokio::test]

@@ -1,0 +1,262 @@
+//! Arranges the tree of the chart. A *lane* is a leaf or a pile, with room for a lifeline below it.
+//!
+//! This node always has a lane of its own. If it belongs to a pile, it hangs from the same branch:
+//!
+//! ```text
+//!   ╭─────┬─1─┴─0─╮
+//!   │    105      ╎
+//!   ●    ⣿⣿⣿      ╎
+//! @ you         ◆ key
+//! ```
+
+use std::ops::Range;
+
+use ratatui::text::{Line, Span};
+
+use super::{
+    columns::{self, Column, Shape},
+    drawing::Drawing,
+    forks,
+    grid::{Grid, LeafRow},
+    labels, leaf, pile,
+    widths::{LaneCount, Widths},
+};
+use crate::view::{
+    Theme,
+    diagrams::map::{mark::Mark, tree::Tree},
+};
+use kadscope_engine::dht::{Distance, PeerId};
+
+const EMPTY_WIDTH: usize = "empty".len();
+const MAX_KEY_WIDTH: usize = 19;
+const MIN_KEY_WIDTH: usize = 9;
+/// Names get this many columns however narrow their leaves are, unless the tree has piles.
+const MIN_NAME_WIDTH: usize = 7;
+const MAX_NAME_WIDTH: usize = 16;
+const DIRECTION: &str = "closer →";
+
+#[derive(Clone, Debug)]
+pub(crate) struct Lane {
+    /// The node of a leaf, or `None` for a pile.
+    pub(crate) node: Option<PeerId>,
+    span: Range<usize>,
+    column: usize,
+}
+
+impl Lane {
+    pub(crate) fn x(&self) -> usize {
+        self.span.start + (self.span.len() - 1) / 2
+    }
+}
+
+/// What the tree shows if there are rows to spare.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
+pub(crate) enum Extras {
+    None,
+    Heading,
+    /// Each leaf also has the start of its hash.
+    Bits,
+    /// There is also a row between two forks.
+    Tall,
+}
+
+pub(in crate::view::diagrams::map) struct LeafLabel {
+    pub(crate) glyph: Span<'static>,
+    pub(crate) name: Span<'static>,
+    /// What the node holds, or what is wrong with it.
+    pub(crate) words: Span<'static>,
+    /// The node's mark, if the words do not explain it.
+    pub(crate) unexplained: Option<Mark>,
+}
+
+pub(in crate::view::diagrams::map) struct Lanes {
+    /// The lanes from left to right.
+    pub(crate) list: Vec<Lane>,
+    pub(crate) width: usize,
+    columns: Vec<Column>,
+    widths: Widths,
+    /// Whether the names take turns on two rows, because some are wider than their leaves.
+    is_staggered: bool,
+}
+
+impl Lanes {
+    /// Divides a tree into lanes that fit into `width` columns, and as far as possible into `height` rows above the
+    /// ground. If this node is in a pile, it is taken out of `tree`.
+    pub(crate) fn new(tree: &mut Tree, own: PeerId, width: usize, height: usize) -> Self {
+        let mut columns = columns::choose_lanes(tree, width, height);
+        let count = columns::count_lanes(tree, &columns);
+        let names = columns.iter().filter(|column| column.shape == Shape::Leaf).flat_map(|column| column.nodes(tree));
+        let name_width = names.map(|(_, node)| node.name.width()).max().unwrap_or(0).min(MIN_NAME_WIDTH);
+        let least = if count.piles > 0 { Widths::beside_piles(tree.id_width) } else { Widths::LEAST };
+        let widths = least.grow(count, name_width, width);
+
+        let mut lanes = Vec::new();
+        let mut start = None;
+        for (column, node) in order_lanes(tree, &mut columns, own) {
+            let pitch = if node.is_some() { widths.leaf } else { widths.pile };
+            let first = start.unwrap_or(widths.left - (pitch - 2) / 2);
+            lanes.push(Lane { node, span: first..first + pitch - 1, column });
+            start = Some(first + pitch);
+        }
+        let width = width.min(widths.total(count));
+        Self { list: lanes, width, columns, widths, is_staggered: count.piles == 0 && name_width >= widths.leaf }
+    }
+
+    /// Returns the columns that a leaf has for words.
+    pub(crate) fn leaf_width(&self) -> usize {
+        self.widths.leaf - 1
+    }
+
+    pub(crate) fn name_width(&self) -> usize {
+        if self.is_staggered { MIN_NAME_WIDTH } else { self.leaf_width().min(MAX_NAME_WIDTH) }
+    }
+
+    /// Returns the pile that has the node at this distance from the center.
+    pub(crate) fn find_pile(&self, tree: &Tree, distance: &Distance) -> Option<&Lane> {
+        self.list.iter().find(|lane| lane.node.is_none() && self.columns[lane.column].contains(tree, distance))
+    }
+
+    pub(crate) fn height(&self, tree: &Tree, extras: Extras, theme: &Theme) -> usize {
+        let grid = self.grid(tree, extras, theme);
+        grid.ground + grid.label_rows + usize::from(tree.bracket.is_some() || !tree.is_around_key())
+    }
+
+    fn grid<'a>(&self, tree: &'a Tree, extras: Extras, theme: &'a Theme) -> Grid<'a> {
+        let spans = (0..self.columns.len()).map(|index| self.span_of(index)).collect();
+        let step = 1 + usize::from(extras == Extras::Tall);
+        let mut grid = Grid::for_lanes(tree, theme, self.width, self.columns.clone(), spans);
+        grid.stand_on_ground(usize::from(extras >= Extras::Heading), step);
+
+        grid.leaf_rows = vec![LeafRow::Claim; 1 + usize::from(self.is_staggered)];
+        grid.leaf_rows.push(LeafRow::Id);
+        if extras >= Extras::Bits || tree.short_ids().is_some() {
+            grid.leaf_rows.extend(grid.position_rows(1));
+        }
+        grid.label_rows = grid.leaf_rows.len();
+        grid
+    }
+
+    fn span_of(&self, column: usize) -> Range<usize> {
+        let lanes = self.list.iter().filter(|lane| lane.column == column);
+        // The stem of a column with two lanes leads to the pile.
+        if let Some(lane) = lanes.min_by_key(|lane| lane.node.is_some()) {
+            return lane.span.clone();
+        }
+        if self.columns[column].shape == Shape::Empty {
+            let end = self.list[0].span.start - 1;
+            return end - EMPTY_WIDTH..end;
+        }
+        let start = self.list[self.list.len() - 1].span.end + 1;
+        start..start + self.leaf_width().clamp(MIN_KEY_WIDTH, MAX_KEY_WIDTH)
+    }
+
+    /// Lays out the tree. `labels` has one entry for each leaf, from left to right.
+    pub(crate) fn arrange(&self, tree: &Tree, extras: Extras, labels: Vec<LeafLabel>, theme: &Theme) -> Drawing {
+        let grid = self.grid(tree, extras, theme);
+        let mut drawing = Drawing::default();
+        let leaves = self.list.iter().enumerate().filter(|(_, lane)| lane.node.is_some());
+        for ((index, lane), label) in leaves.zip(labels) {
+            // The last name is on the lower row, where it cannot touch the key.
+            let is_lowered = self.is_staggered && !(self.list.len() - index).is_multiple_of(2);
+            draw_leaf(&mut drawing, &grid, lane, label, is_lowered);
+        }
+
+        let tops: Vec<usize> = (0..grid.columns.len()).map(|index| draw_column(&mut drawing, &grid, index)).collect();
+        forks::draw(&mut drawing, &grid, &tops);
+        for lane in self.list.iter().filter(|lane| lane.span != grid.spans[lane.column]) {
+            forks::draw_side_stem(&mut drawing, &grid, lane.column, lane.x());
+        }
+        if let Some(index) = grid.piles().next() {
+            pile::add_unit(&mut drawing, &grid, index, tops[index]);
+        }
+        draw_labels(&mut drawing, &grid);
+        drawing.legend = super::legend(&drawing, &grid);
+        drawing
+    }
+}
+
+/// Returns the column and the node of each lane, from left to right.
+fn order_lanes(tree: &mut Tree, columns: &mut [Column], own: PeerId) -> Vec<(usize, Option<PeerId>)> {
+    let forks = columns::find_forks(columns);
+    let mut lanes = Vec::new();
+    for (index, column) in columns.iter_mut().enumerate() {
+        match column.shape {
+            Shape::Pile if column.has_this_node(tree) && column.count == 1 => {
+                column.shape = Shape::Leaf;
+                lanes.push((index, Some(own)));
+            }
+            Shape::Pile if column.has_this_node(tree) => {
+                column.remove_this_node(tree);
+                // This node stands on the side that faces away from the fork.
+                let is_right_of_fork = forks.iter().any(|fork| fork.split == index && fork.columns.end == index + 1);
+                let nodes = if is_right_of_fork { [None, Some(own)] } else { [Some(own), None] };
+                lanes.extend(nodes.map(|node| (index, node)));
+            }
+            Shape::Pile => lanes.push((index, None)),
+            Shape::Leaf => lanes.push((index, column.nearest_listed().map(|distance| tree.nodes[distance].peer))),
+            Shape::Center if !tree.is_around_key() => lanes.push((index, Some(own))),
+            Shape::Center | Shape::Empty => {}
+        }
+    }
+    lanes
+}
+
+/// Draws a column unless it has a node's label, and returns the row at which its stem ends.
+fn draw_column(drawing: &mut Drawing, grid: &Grid, index: usize) -> usize {
+    match grid.columns[index].shape {
+        Shape::Pile => pile::draw(drawing, grid, index, grid.label_rows),
+        Shape::Empty => {
+            let top = grid.fork_y_of(index) + 1;
+            drawing.put_centered(grid, index, top, Span::styled("empty", grid.theme.quiet));
+            top
+        }
+        Shape::Center if grid.tree.is_around_key() => leaf::draw(drawing, grid, index),
+        Shape::Center | Shape::Leaf => grid.ground - 1,
+    }
+}
+
+fn draw_leaf(drawing: &mut Drawing, grid: &Grid, lane: &Lane, label: LeafLabel, is_lowered: bool) {
+    let mut put = |y: usize, line: Line<'static>| {
+        drawing.put((lane.span.start + lane.span.end - line.width()) / 2, y, line);
+    };
+    put(grid.ground - 1, label.glyph.into());
+    put(grid.ground + usize::from(is_lowered), label.name.into());
+
+    let column = &grid.columns[lane.column];
+    let is_listed = column.shape == Shape::Leaf && column.nearest_listed().is_some();
+    for (y, row) in (grid.ground..).zip(&grid.leaf_rows) {
+        match row {
+            LeafRow::Id => put(y, label.words.clone().into()),
+            LeafRow::Claim => {}
+            _ if is_listed => put(y, leaf::format_position(grid, lane.column, *row)),
+            _ => {}
+        }
+    }
+    drawing.marks.extend(label.unexplained);
+    let target = grid.node_of(lane.column).filter(|_| is_listed).and_then(|node| node.on_click);
+    drawing.on_click(lane.span.clone(), grid.ground - 1..grid.ground + grid.label_rows, target);
+}
+
+fn draw_labels(drawing: &mut Drawing, grid: &Grid) {
+    let last_row = grid.ground + grid.label_rows;
+    if let Some(bracket) = labels::plan_bracket(grid) {
+        drawing.put(bracket.x, last_row, bracket.line);
+    } else if !grid.tree.is_around_key() {
+        labels::draw_buckets(drawing, grid, last_row);
+    }
+
+    labels::draw_trunk_label(drawing, grid);
+    let direction = Span::styled(DIRECTION, grid.theme.quiet);
+    let x = grid.width - direction.width();
+    if grid.top > 0 {
+        labels::draw_heading(drawing, grid);
+    } else if drawing.end_of_row(0) + 2 <= x {
+        drawing.put(x, 0, direction);
+    }
+}
+
+/// Returns how many leaves fit into `width` columns with room to spare.
+pub(in crate::view::diagrams::map) fn comfortable_leaf_count(width: usize, most: usize) -> usize {
+    let widths = Widths { leaf: Widths::COMFORTABLE.leaf, ..Widths::LEAST };
+    (2..=most).rfind(|leaves| widths.total(LaneCount { leaves: *leaves, piles: 0 }) <= width).unwrap_or(2)
+}

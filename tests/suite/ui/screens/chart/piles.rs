@@ -1,0 +1,147 @@
+//! The chart of a network that has more nodes than leaves.
+
+use kadscope::ui::{ChartStatus, ScreenMode};
+use kadscope_engine::event::NodeIndex;
+
+use super::{
+    super::{
+        panes::demo_network_with_k,
+        simulation::{QUERY, Simulation},
+        *,
+    },
+    has_chart, pane, redrawn, with_peers,
+};
+
+pub(super) fn worlds() -> Vec<NamedWorld> {
+    let mut stopped = put("color").world;
+    for index in stopped.demo.closest(&Key::new("color").position(), 2, None) {
+        stopped.demo.set_state(index, LifecycleState::Stopped);
+    }
+    vec![("chart-put", put("color").world), ("chart-stopped", stopped), ("chart-paused", paused().world)]
+}
+
+/// Runs a `put` among 200 nodes with k = 4.
+fn put(key: &str) -> Simulation {
+    let mut simulation = Simulation::start(demo_network_with_k(200, 4), Kind::Put, Key::new(key), 4);
+    simulation.run_to_end();
+    simulation.store(&simulation.closest_peers(), None);
+    simulation.finish();
+    simulation
+}
+
+/// Returns a `put` after its first step.
+fn paused() -> Simulation {
+    let mut world = demo_network_with_k(200, 4);
+    world.apply(69.0, Event::Paused);
+    let mut simulation = Simulation::start(world, Kind::Put, Key::new("color"), 4);
+    simulation.step();
+    simulation
+}
+
+fn with_query(mut world: World) -> World {
+    world.start_query(80.0, 1, Kind::Get, "color");
+    world
+}
+
+#[test]
+fn chart_depends_on_window_size_and_k() {
+    let demo = with_query(demo_network_with_k(200, 4));
+    assert!(has_chart(&demo, 160, 45));
+    assert!(!has_chart(&demo, 120, 30));
+    assert!(has_chart(
+        &demo.clone().with_options(UiOptions { mode: ScreenMode::Presentation, ..UiOptions::default() }),
+        120,
+        30
+    ));
+    assert!(!has_chart(&with_query(demo_network_with_k(200, 20)), 250, 70));
+
+    let mut huge = demo;
+    huge.grow_demo_network(100_000);
+    assert!(!has_chart(&huge, 160, 45));
+
+    let mut class = with_query(with_peers(12));
+    assert!(!has_chart(&class, 200, 55));
+    class.state.session.k = 8;
+    assert!(has_chart(&class, 200, 55));
+}
+
+#[test]
+fn border_offers_the_zoom_that_makes_the_chart_fit() {
+    let world = with_query(demo_network_with_k(200, 4));
+    assert_hides(&world.screen(120, 30), "+ chart");
+    assert_shows(&world.screen(120, 45), "+ chart");
+
+    let zoomed = redrawn(world, 120, 45).after(Action::ToggleZoom);
+    assert!(has_chart(&zoomed, 120, 45));
+    assert_eq!(redrawn(zoomed, 120, 45).after(Action::ToggleZoom).drawn(120, 45).chart, ChartStatus::NeedsZoom);
+}
+
+#[test]
+fn every_key_has_leaves_for_you_and_the_closest_and_an_arrow_per_request() {
+    for number in 0..30 {
+        let simulation = put(&format!("key{number}"));
+        let world = &simulation.world;
+        let frame = world.draw(160, 70, &Theme::color());
+        let chart = frame.pane_text(Pane::Queries);
+        let names = line_with(&chart, "@ you");
+        for NodeIndex(index) in world.demo.closest(&simulation.key.position(), 4, Some(&id(0))) {
+            assert_shows(names, &format!(" n{index} "));
+        }
+
+        let arrows: Vec<&str> = chart.lines().filter(|line| line.contains(['▶', '◀'])).collect();
+        assert!(arrows.iter().all(|line| line.matches(['▶', '◀']).count() == 1), "{chart}");
+        let counts = simulation.query().counts(world.now);
+        assert_eq!(arrows.len(), counts.requests as usize + 4, "{chart}");
+    }
+}
+
+#[test]
+fn requests_that_were_cut_off_share_a_row() {
+    let mut simulation = Simulation::start(demo_network_with_k(200, 4), Kind::Closest, Key::new("color"), 4);
+    simulation.report(RpcKind::FindNode, id(150), Phase::Dialing);
+    simulation.report(RpcKind::FindNode, id(151), ASKED);
+    simulation.run_to_end();
+    simulation.finish();
+
+    let chart = pane(&simulation.world, 200, 70);
+    assert_shows(&chart, "2 more not needed, 1 sent");
+    assert_eq!(chart.matches(['▶', '◀']).count() + 2, simulation.query().lookup_requests() as usize, "{chart}");
+}
+
+#[test]
+fn tall_lookup_folds_its_dead_ends_and_keeps_its_path() {
+    let world = put("color").world;
+    let full = pane(&world, 160, 70);
+    assert_shows(&full, "knew none closer");
+    assert_hides(&full, "folded");
+
+    let folded = pane(&world, 160, 38);
+    assert_shows(line_with(&folded, "put color"), "requests folded");
+    assert_shows(&folded, "suggested");
+    assert_eq!(folded.matches("stored it").count(), 4, "{folded}");
+}
+
+#[test]
+fn step_adds_arrows_to_a_paused_query() {
+    let mut simulation = paused();
+    let count_sent =
+        |world: &World| pane(world, 160, 70).matches("▶●").count() + pane(world, 160, 70).matches("●◀").count();
+    let next = simulation.next_peers().len();
+    let before = count_sent(&simulation.world);
+    assert_eq!(pane(&simulation.world, 160, 70).matches("is next").count(), next);
+
+    simulation.step();
+    assert_eq!(count_sent(&simulation.world), before + next);
+}
+
+#[test]
+fn query_about_another_key_is_only_a_title_that_opens_it() {
+    let mut world = put("color").world;
+    assert_shows(&pane(&world, 160, 70), "stored it");
+    world.start_query(85.0, 2, Kind::Get, "size");
+
+    let frame = world.draw(160, 70, &Theme::color());
+    assert_hides(&frame.pane_text(Pane::Queries), "stored it");
+    let title = frame.find_all("✓ put color")[0];
+    assert_eq!(frame.drawn.click_target_at(title.x, title.y), Some(&ClickTarget::Lookup(QUERY, None)));
+}
