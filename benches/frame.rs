@@ -18,7 +18,7 @@ use kadscope::{
         action::{Action, AppAction},
         lists::node_list::{NodeColumn, NodeList, NodesView},
     },
-    view::{self, Theme, scene::Scene},
+    view::{self, QueriesFigure, Theme, scene::Scene},
 };
 use kadscope_engine::{
     dht::{
@@ -85,40 +85,39 @@ impl Fixture {
     }
 
     /// Runs a lookup in the demo network to its end. Each response has peers that share three more bits with the key.
-    fn run_lookup(&mut self, key: &Key) {
+    fn run_lookup(&mut self, query: QueryId, key: &Key) {
         let target = key.position();
         let known = self.state.buckets.iter().flat_map(|bucket| &bucket.entries).map(|entry| entry.peer).collect();
-        self.start_query(LATEST_QUERY, Kind::Get, key.clone(), known);
+        self.start_query(query, Kind::Get, key.clone(), known);
 
         let mut now = Timestamp(0);
         loop {
-            let lookup = self.state.queries.get(LATEST_QUERY).and_then(Query::lookup).expect("the query has started");
+            let lookup = self.state.queries.get(query).and_then(Query::lookup).expect("the query has started");
             let next = lookup.next_peers(now);
             if next.is_empty() {
                 break;
             }
             for peer in &next {
-                self.report_request(now, *peer, Phase::Asked { after_dial: false });
+                self.report_request(query, now, *peer, Phase::Asked { after_dial: false });
             }
             for peer in next {
                 let cpl = Position::from_peer(&peer).common_prefix(&target);
-                let count = (LARGE_COUNT >> (cpl + 3).min(20)).max(BUCKET_SIZE);
+                let count = (self.demo.nodes.len() >> (cpl + 3).min(20)).max(BUCKET_SIZE);
                 let indices = self.demo.closest(&target, count, None).into_iter().rev().take(BUCKET_SIZE);
                 let closer = indices.map(|index| self.demo.nodes[index].peer).filter(|other| *other != peer).collect();
                 now = now.after(Duration::from_millis(10));
-                self.report_request(now, peer, Phase::Answered { closer, unroutable: 0 });
+                self.report_request(query, now, peer, Phase::Answered { closer, unroutable: 0 });
             }
         }
 
         let Query { requests: asked, responses: answered, failures: failed, .. } =
-            *self.state.queries.get(LATEST_QUERY).expect("the query has started");
-        let finished =
-            NodeEvent::QueryFinished { query: LATEST_QUERY, asked, answered, failed, outcome: Outcome::default() };
+            *self.state.queries.get(query).expect("the query has started");
+        let finished = NodeEvent::QueryFinished { query, asked, answered, failed, outcome: Outcome::default() };
         self.state.apply(&finished.into(), now);
     }
 
-    fn report_request(&mut self, now: Timestamp, peer: PeerId, phase: Phase) {
-        let rpc = outbound_rpc(Some(LATEST_QUERY), RpcKind::GetValue, peer, phase);
+    fn report_request(&mut self, query: QueryId, now: Timestamp, peer: PeerId, phase: Phase) {
+        let rpc = outbound_rpc(Some(query), RpcKind::GetValue, peer, phase);
         self.state.apply(&NodeEvent::Rpc(rpc).into(), now);
     }
 
@@ -133,6 +132,13 @@ impl Fixture {
         });
         result.expect("a test backend does not fail");
         elapsed
+    }
+
+    fn assert_chart(&mut self, ui: &Ui) {
+        let scene = Scene::new(&self.state, &self.demo, ui, &self.theme, FRAME_TIME);
+        let result =
+            self.terminal.draw(|frame| assert_eq!(view::draw(frame, &scene).queries_figure, QueriesFigure::Chart));
+        result.expect("a test backend does not fail");
     }
 
     fn perform(&self, ui: &mut Ui, action: Action) {
@@ -170,20 +176,20 @@ fn node_with_peers(count: usize) -> Fixture {
     fixture
 }
 
-/// Returns the first node of a large demo network, before any query.
-fn large_demo_network() -> Fixture {
-    let peers: Vec<PeerId> = std::iter::repeat_with(PeerId::random).take(LARGE_COUNT).collect();
-    let mut fixture = Fixture::new(SessionInfo { nodes: LARGE_COUNT, ..SessionInfo::new(peers[0]) });
-    fixture.demo = DemoNetwork::new(LARGE_COUNT);
-    fixture.demo.started_count = LARGE_COUNT;
+/// Returns the first node of a demo network, before any query.
+fn demo_with_nodes(count: usize, k: usize) -> Fixture {
+    let peers: Vec<PeerId> = std::iter::repeat_with(PeerId::random).take(count).collect();
+    let mut fixture = Fixture::new(SessionInfo { nodes: count, k, ..SessionInfo::new(peers[0]) });
+    fixture.demo = DemoNetwork::new(count);
+    fixture.demo.started_count = count;
     fixture.demo.extend(peers.iter().copied().map(DemoNode::new));
-    for index in 0..LARGE_COUNT {
+    for index in 0..count {
         fixture.demo.set_state(NodeIndex(index), LifecycleState::Running);
     }
 
     // A node knows few distant nodes, and all of its neighbors.
     let neighbors = fixture.demo.closest(&fixture.state.position, 200, Some(&peers[0]));
-    let known = (1..1_000).chain(neighbors.into_iter().map(|index| index.0).filter(|index| *index >= 1_000));
+    let known = (1..count.min(1_000)).chain(neighbors.into_iter().map(|index| index.0).filter(|index| *index >= 1_000));
     fixture.discover(known.map(|index| peers[index]));
     fixture
 }
@@ -256,8 +262,29 @@ fn chart(criterion: &mut Criterion) {
             let stamp = Some(Stamp::new(Version(number + 1), &number.to_be_bytes()));
             fixture.apply(Event::WatchResponse { peer, stamp });
         }
+        fixture.assert_chart(&Ui::default());
         let name = format!("chart of 8 nodes, {request_count} requests");
         group.bench_function(name, |bencher| bencher.iter(|| fixture.draw(&Ui::default())));
+    }
+    group.finish();
+}
+
+/// Measures the chart of the README's demo, after one lookup and after many.
+fn demo_chart(criterion: &mut Criterion) {
+    let mut group = frame_group(criterion, 50);
+    let mut fixture = demo_with_nodes(200, 4);
+    let key = Key::new("color");
+    for index in fixture.demo.closest(&key.position(), 4, Some(&fixture.state.session.peer)) {
+        fixture.demo.set_holder(index, RecordKind::Value, &key, true);
+    }
+    let mut queries = (0..).map(QueryId);
+    for (case, request_count) in [("one lookup", 1), ("10000 requests", 10_000)] {
+        while fixture.state.requests.sent_count() < request_count {
+            fixture.run_lookup(queries.next().expect("the IDs do not end"), &key);
+        }
+        let ui = Ui::default();
+        fixture.assert_chart(&ui);
+        group.bench_function(format!("chart of 200 nodes, {case}"), |bencher| bencher.iter(|| fixture.draw(&ui)));
     }
     group.finish();
 }
@@ -265,7 +292,7 @@ fn chart(criterion: &mut Criterion) {
 /// Measures the maps, a lookup and the list of nodes in a large demo network.
 fn demo_network(criterion: &mut Criterion) {
     let mut group = frame_group(criterion, 50);
-    let mut fixture = large_demo_network();
+    let mut fixture = demo_with_nodes(LARGE_COUNT, BUCKET_SIZE);
     let mut measure = |fixture: &mut Fixture, case: &str, mut ui: Ui| {
         // A large list is sorted when a key is pressed or a tick arrives, not while it is drawn.
         fixture.perform(&mut ui, Action::Tick);
@@ -293,7 +320,7 @@ fn demo_network(criterion: &mut Criterion) {
     for index in fixture.demo.closest(&key.position(), BUCKET_SIZE, Some(&fixture.state.session.peer)) {
         fixture.demo.set_holder(index, RecordKind::Value, &key, true);
     }
-    fixture.run_lookup(&key);
+    fixture.run_lookup(LATEST_QUERY, &key);
     for (case, action) in [
         ("network map", focus(Pane::Nodes)),
         ("finished lookup", Action::FocusPrompt),
@@ -429,5 +456,16 @@ fn connected(peer: PeerId) -> Event {
     Event::Node(NodeEvent::Connected { peer, direction: Direction::Out, address })
 }
 
-criterion_group!(benches, peer_list, named_peers, chart, demo_network, crawl, longest_lock, long_texts, freezing);
+criterion_group!(
+    benches,
+    peer_list,
+    named_peers,
+    chart,
+    demo_chart,
+    demo_network,
+    crawl,
+    longest_lock,
+    long_texts,
+    freezing
+);
 criterion_main!(benches);
