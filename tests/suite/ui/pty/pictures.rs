@@ -148,13 +148,14 @@ fn write_asset(name: &str, content: &str) {
     fs::write(path, content).unwrap_or_else(|error| panic!("failed to write {name}: {error}"));
 }
 
-/// The README's three commands, in the shortest window that has the tree.
+/// The README's three commands, with the Queries pane zoomed. The image is then narrow enough to be read.
 #[test]
 #[ignore = "writes to assets/"]
 fn readme_animation() {
-    let mut demo = Explorer::start_demo("200 --k 4 --latency 120ms", 120, 44);
+    let mut demo = Explorer::start_demo("200 --k 4 --latency 120ms", 110, 45);
     let mut animation = Animation::default();
     animation.push(demo.settled_screenshot(), Duration::from_millis(900));
+    demo.press(&format!("{F4}{F4}:"), "\n╭ F4 Queries");
 
     demo.film_typing(&mut animation, "put color blue");
     demo.film_lookup(&mut animation, "✓ put color:");
@@ -166,7 +167,7 @@ fn readme_animation() {
 
     demo.film_typing(&mut animation, "get color");
     demo.film_lookup(&mut animation, "blue (found");
-    demo.session.wait_for("all 200 nodes, by hash");
+    demo.session.wait_for("n0: put color = blue");
     animation.push(demo.settled_screenshot(), Duration::from_secs(3));
     demo.quit();
 
@@ -214,7 +215,7 @@ fn tree_around_a_key() {
 #[ignore = "writes to assets/"]
 fn worked_example() {
     let args = ["demo", "--ids", "0001,0100,0111,1010,1011,1101,1110", "--k", "2"];
-    let session = Terminal::start_with_size(pty_size(48, 130), KADSCOPE_BIN, &args, &[("COLORTERM", "truecolor")]);
+    let session = Terminal::start_with_size(pty_size(42, 130), KADSCOPE_BIN, &args, &[("COLORTERM", "truecolor")]);
     let mut demo = Explorer { session };
     demo.session.wait_for("in your table");
     demo.run("put 1000 hello", "✓ put 1000:");
