@@ -98,7 +98,7 @@ fn redrawn(world: World, width: u16, height: u16) -> World {
 
 #[test]
 fn two_nodes_fit_at_80x24_seven_at_120x30_and_eight_at_160x45_whatever_the_key() {
-    for (peer_count, width, height) in [(1, 80, 24), (6, 120, 30), (7, 160, 45)] {
+    for (peer_count, width, height) in [(1, 80, 24), (2, 147, 15), (6, 120, 30), (7, 160, 45)] {
         let mut world = with_peers(peer_count);
         for number in 1..=100 {
             world.start_query(80.0, number, Kind::Get, &format!("key{number}"));

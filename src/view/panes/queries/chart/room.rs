@@ -20,6 +20,8 @@ use kadscope_engine::dht::TAIL;
 const MAX_K: usize = 8;
 /// A real network of more known peers is not counted, which would slow down each frame.
 const MAX_REAL_NODES: usize = 1_000;
+/// In fewer rows, not even the `put` of two nodes has room.
+const MIN_HEIGHT: usize = 10;
 /// The rows of the headline, the names, the values and the bracket.
 const TEXT_ROWS: usize = 4;
 /// How many more rows than levels a usual tree has above the ground.
@@ -51,7 +53,9 @@ impl Room {
         let levels = size.next_power_of_two().ilog2() as usize;
         let room = Self { height: usual_height(canvas, area), lookup_rows: levels + k.min(size - 1) };
 
-        let is_tall_enough = room.fork_rows() >= levels + SPARE_FORK_ROWS;
+        // A tree has at most a fork per node, and no bracket if that would span all peers.
+        let tree_rows = (levels + SPARE_FORK_ROWS).min(size + 1) - usize::from(size <= k + 1);
+        let is_tall_enough = room.height >= MIN_HEIGHT && room.fork_rows() >= tree_rows;
         (is_tall_enough && least_width(scene, size, k) <= area.width.into()).then_some(room)
     }
 
