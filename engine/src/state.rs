@@ -49,9 +49,7 @@ use crawl::CrawlHistory;
 pub use history::HistoryStart;
 use kadscope_tap::internal::push_bounded;
 use log::Log;
-use peers::{
-    addresses::AddressLog, changes::RoutingChangeLog, reports::PeerReports, tables::RemoteTables, turnover::TurnoverLog,
-};
+use peers::{addresses::AddressLog, changes::RoutingChangeLog, reports::PeerReports, tables::RemoteTables};
 use previews::Previews;
 use queries::{lookup::RuleSet, typed_keys::TypedKeys};
 use records::{copies::CopyHistory, holders::Sightings, key_watch::KeyWatch};
@@ -95,7 +93,6 @@ pub struct State {
     pub peers: Peers,
     /// What has happened, in the order of time.
     pub log: Box<Log>,
-    pub turnover: TurnoverLog,
     pub address_log: AddressLog,
     pub buckets: Buckets,
     /// The largest size that the routing table has reached, measured only while none of the user's queries is running.
@@ -173,7 +170,6 @@ impl State {
             stores_only_signed_values: false,
             name: None,
             log: Box::new(Log::new(session.peer)),
-            turnover: TurnoverLog::default(),
             quorum: Quorum::One,
             peers: Peers::new(session.peer),
             address_log: AddressLog::default(),

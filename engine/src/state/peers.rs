@@ -7,7 +7,6 @@ pub mod mdns;
 mod peer;
 pub mod reports;
 pub mod tables;
-pub mod turnover;
 
 pub use peer::{Peer, PeerCondition, PeerStatus, source_label};
 

@@ -1,7 +1,6 @@
 //! Statistics about requests: totals in both directions, the latest requests, and outbound response times.
 
 mod histogram;
-mod incoming;
 mod sent;
 
 use std::{
@@ -16,7 +15,6 @@ use crate::dht::{
 };
 
 pub use histogram::Histogram;
-pub use incoming::{Incoming, IncomingLog};
 pub use sent::{SentRequest, SentRequests, SentStatus};
 
 /// The number of inbound requests to list. Older ones are only counted.
@@ -124,7 +122,6 @@ pub struct RequestLog {
     sent_totals: PerKind<u64>,
     /// The latest inbound requests, oldest first.
     inbound: VecDeque<ReceivedRequest>,
-    pub incoming: IncomingLog,
     pending: HashMap<PendingKey, PendingRequest>,
     /// The timings of the latest outbound requests that got a response.
     timing_samples: PerKind<VecDeque<RequestTiming>>,
@@ -173,7 +170,6 @@ impl RequestLog {
             key: rpc.key.clone(),
             reply: rpc.reply,
         };
-        self.incoming.push(&request);
         push_bounded(&mut self.inbound, request, MAX_LISTED);
     }
 
@@ -251,7 +247,6 @@ impl RequestLog {
         if snapshot.total_received() < last_known_number {
             // Totals never decrease, so the snapshot is from another run or is invalid.
             self.inbound.clear();
-            self.incoming.clear();
             last_known_number = 0;
         }
         self.received_totals = RpcKind::ALL.map(|kind| snapshot.total(Direction::In, kind));
@@ -277,7 +272,6 @@ impl RequestLog {
                 key: request.key.clone(),
                 reply: request.reply,
             };
-            self.incoming.push(&request);
             added.push(request.clone());
             push_bounded(&mut self.inbound, request, MAX_LISTED);
         }

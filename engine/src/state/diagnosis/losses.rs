@@ -11,8 +11,9 @@ use crate::{
     },
     state::{
         Lookup, Peer, PeerStatus, State,
+        log::TurnoverKind,
         notices::{NoticeKind, Tone},
-        peers::{LEFT, is_goodbye, turnover::TurnoverKind},
+        peers::{LEFT, is_goodbye},
     },
 };
 
@@ -29,13 +30,11 @@ impl State {
             self.on_dial_failed(peer, &Failure::Other(LEFT.to_owned()), now);
         }
         if self.reports_losses() && self.session.program.is_none() && self.peers.hide_if_visitor(peer, now) {
-            self.turnover.forget_visit(peer);
             self.log.forget_visit(peer);
             self.notices.forget_visit(peer);
             self.peak_table_size = self.peak_table_size.saturating_sub(1).max(self.buckets.entry_count());
         }
         if self.peers.get(&peer).is_some_and(Peer::is_temporary) {
-            self.requests.incoming.mark_as_temporary(&peer);
             self.log.mark_as_temporary(&peer);
         }
         self.peers.remove_if_temporary(peer);
@@ -113,7 +112,6 @@ impl State {
 
     fn report_join(&mut self, peer: PeerId, now: Timestamp) {
         if self.reports_losses() && self.peers.mark_as_joined(peer) {
-            self.turnover.record(peer, TurnoverKind::Joined, now);
             self.log.on_turnover(peer, TurnoverKind::Joined, now);
         }
     }
@@ -122,20 +120,17 @@ impl State {
     fn record_turnover(&mut self, peer: PeerId, kind: TurnoverKind, now: Timestamp) -> bool {
         let is_acquaintance = self.peers.get(&peer).is_some_and(Peer::is_acquaintance);
         if is_acquaintance {
-            self.turnover.record(peer, kind, now);
             self.log.on_turnover(peer, kind, now);
         }
         is_acquaintance
     }
 
     pub(in crate::state) fn on_guest_joined(&mut self, peer: PeerId, now: Timestamp) -> bool {
-        self.turnover.record(peer, TurnoverKind::Joined, now);
         self.log.on_turnover(peer, TurnoverKind::Joined, now);
         self.notices.add(NoticeKind::GuestJoined(peer), now)
     }
 
     pub(in crate::state) fn on_guest_left(&mut self, peer: PeerId, failure: &Failure, now: Timestamp) -> bool {
-        self.turnover.record(peer, TurnoverKind::Lost, now);
         self.log.on_turnover(peer, TurnoverKind::Lost, now);
         let text = format!("guest {} left and is unreachable: {failure}", short_id(&peer));
         self.notices.add(NoticeKind::Turnover { tone: Tone::Problem, text }, now)

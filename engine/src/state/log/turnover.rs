@@ -4,10 +4,35 @@ use std::time::Duration;
 
 use super::{EntryKind, Log};
 use crate::dht::{Direction, PeerId, Timestamp};
-pub use crate::state::peers::turnover::{Turnover, TurnoverKind};
 
 /// The peers that a node meets this soon after its start, or after a snapshot, were there before.
 const DISCOVERY_TIME: Duration = Duration::from_secs(2);
+
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum TurnoverKind {
+    Joined,
+    /// A peer that had left or was lost has reconnected.
+    Back,
+    Left,
+    Lost,
+    Handover {
+        direction: Direction,
+        count: usize,
+    },
+}
+
+impl TurnoverKind {
+    pub fn is_handover(self) -> bool {
+        matches!(self, Self::Handover { .. })
+    }
+}
+
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub struct Turnover {
+    pub at: Timestamp,
+    pub peer: PeerId,
+    pub kind: TurnoverKind,
+}
 
 impl Log {
     /// Returns the joins, departures and handovers, newest first.

@@ -1,18 +1,12 @@
-//! What the nodes of a small network say that they hold under the watched key, and how that has changed.
+//! What the nodes of a small network say that they hold under the watched key.
 
-use std::{
-    collections::{BTreeMap, VecDeque},
-    time::Duration,
-};
+use std::{collections::BTreeMap, time::Duration};
 
 use crate::{
     dht::{Digest, Key, PeerId, Stamp, Timestamp, WATCH_INTERVAL, watch_timeout},
     event::Event,
-    state::push_bounded,
 };
 
-/// This is more than a screen has rows.
-const MAX_CHANGES: usize = 256;
 /// A node watches far fewer peers, but a recording can name any number.
 const MAX_RESPONSES: usize = 64;
 
@@ -23,21 +17,6 @@ pub struct KeyWatch {
     pub(in crate::state) interval: Option<Duration>,
     /// The response of each node that keeps responding, including this one, and since when it has been the same.
     responses: BTreeMap<PeerId, (Option<Stamp>, Timestamp)>,
-    changes: VecDeque<CopyChange>,
-}
-
-/// A node has got, replaced or lost its copy of a watched value.
-#[derive(Clone, PartialEq, Eq, Debug)]
-pub struct CopyChange {
-    pub at: Timestamp,
-    pub key: Key,
-    pub peer: PeerId,
-    /// The value that the node holds now.
-    pub digest: Option<Digest>,
-    /// Whether the node held another value before.
-    pub had_copy: bool,
-    /// Whether the key had a value before, but no node had this one.
-    pub is_update: bool,
 }
 
 /// What a node has said that it holds, which may be nothing.
@@ -53,10 +32,6 @@ impl WatchedCopy {
 impl KeyWatch {
     pub fn key(&self) -> Option<&Key> {
         self.key.as_ref()
-    }
-
-    pub fn changes_newest_first(&self) -> impl Iterator<Item = &CopyChange> {
-        self.changes.iter().rev()
     }
 
     /// Returns a node's standing response about a key.
@@ -92,18 +67,8 @@ impl KeyWatch {
     }
 
     pub(in crate::state) fn on_response(&mut self, peer: PeerId, stamp: Option<Stamp>, now: Timestamp) {
-        let Some(key) = self.key.clone() else { return };
-        if self.responses.len() >= MAX_RESPONSES {
-            return;
-        }
-        let digest = stamp.map(|stamp| stamp.digest);
-        let held: Vec<Digest> = self.responses.values().filter_map(|(stamp, _)| Some((*stamp)?.digest)).collect();
-        let is_update = !held.is_empty() && digest.is_some_and(|digest| !held.contains(&digest));
-
-        let Some((earlier, _)) = self.responses.insert(peer, (stamp, now)) else { return };
-        if earlier.map(|stamp| stamp.digest) != digest {
-            let change = CopyChange { at: now, key, peer, digest, had_copy: earlier.is_some(), is_update };
-            push_bounded(&mut self.changes, change, MAX_CHANGES);
+        if self.key.is_some() && self.responses.len() < MAX_RESPONSES {
+            self.responses.insert(peer, (stamp, now));
         }
     }
 

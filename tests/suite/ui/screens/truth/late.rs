@@ -67,7 +67,6 @@ fn compare_with_recording(member: &Member) -> Comparison {
         // Notices, routing changes and crawls.
         notices: _,
         routing_changes: _,
-        turnover: _,
         log: _,
         peak_table_size: _,
         crawls: _,
