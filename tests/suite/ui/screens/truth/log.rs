@@ -1,5 +1,6 @@
 //! Compares the log, which the chart draws, with what the nodes' stores have held.
 
+use kadscope::view::QueriesFigure;
 use kadscope_engine::{
     dht::{Digest, Direction},
     event::StoreOutcome,
@@ -193,6 +194,13 @@ fn received_values(world: &World) -> Vec<(String, StoreOutcome)> {
     values
 }
 
+fn chart(world: &World) -> String {
+    let frame = world.draw(200, 55, &Theme::color());
+    let pane = frame.pane_text(Pane::Queries);
+    assert_eq!(frame.drawn.queries_figure, QueriesFigure::Chart, "{pane}");
+    pane
+}
+
 fn count_entries(world: &World, is_counted: impl Fn(&EntryKind) -> bool) -> usize {
     world.state.log.newest_first().filter(|entry| is_counted(&entry.kind)).count()
 }
@@ -206,6 +214,7 @@ async fn put_after_a_handover_has_its_own_value() {
 
     let alice = network.members["alice"].live();
     assert_eq!(received_values(&alice), [("red".to_owned(), StoreOutcome::Replaced)]);
+    assert_shows(&chart(&alice), "bob changed color to red");
     let handover = TurnoverKind::Handover { direction: Direction::In, count: 1 };
     assert_eq!(alice.state.log.turnover().filter(|turnover| turnover.kind == handover).count(), 1);
 }
@@ -220,6 +229,9 @@ async fn racing_puts_say_who_kept_what() {
     for member in network.members.values() {
         let world = member.live();
         kept_count += received_values(&world).iter().filter(|(_, outcome)| !outcome.is_stored()).count();
+        let puts = world.state.log.received().filter(|(_, put)| put.key == Some(Key::new("shape")));
+        let stored_count = puts.filter(|(_, put)| put.is_stored()).count();
+        assert!(chart(&world).matches("you stored it").count() <= stored_count, "{}", chart(&world));
         for notice in world.state.notices.newest_first() {
             assert_hides(&notice.kind.text(), "store is full");
         }
@@ -253,6 +265,7 @@ async fn value_with_the_same_beginning_is_a_change() {
     network.play(&format!("bob: put color {beginning}2")).await;
 
     let alice = network.members["alice"].live();
+    assert_shows(&chart(&alice), "bob changed color to xxx");
     let expected = preview(format!("{beginning}1").as_bytes()).to_string();
     assert_eq!(received_values(&alice), [(expected, StoreOutcome::Replaced)]);
 }
@@ -260,7 +273,28 @@ async fn value_with_the_same_beginning_is_a_change() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 1)]
 async fn demo_keeps_its_log_when_another_node_is_selected() {
     let commands = ["put color blue", "be far:1", "kill holders:1", "get color", "spawn", "partition n7", "heal"];
-    let network = begin(Setup::Demo, &commands.map(|command| format!("demo: {command}"))).await;
+    let mut network = Network::start(Setup::Demo).await;
+    network.has_watches = true;
+    let steps = commands.map(|command| format!("demo: {command}"));
+    let (until_get, rest) = steps.split_at(4);
+    play_all(&mut network, until_get).await;
+
+    // The bar of a replay takes a row, so the two charts differ in their empty rows.
+    let live = network.members["demo"].live();
+    let World { state, demo, ui, .. } = network.members["demo"].replayed().expect("the session is recorded");
+    let replayed = chart(&World { state, demo, ui, ..live.clone() });
+    let words = |chart: &str| {
+        chart
+            .split_whitespace()
+            .filter(|word| word.contains(char::is_alphanumeric))
+            .map(str::to_owned)
+            .collect::<Vec<_>>()
+    };
+    assert_eq!(words(&replayed), words(&chart(&live)), "{replayed}\n{}", chart(&live));
+    assert_shows(&replayed, "n0: put color = blue");
+
+    network.has_watches = false;
+    play_all(&mut network, rest).await;
 
     let world = network.members["demo"].live();
     let mut rows = Vec::new();
@@ -288,6 +322,7 @@ async fn sybil_has_not_stored_the_value_that_it_acknowledged() {
     let truth = network.truth().await;
     let world = network.members["demo"].live();
     assert_eq!(compare_demo(&world, &truth), Ok(()));
+    assert_eq!(chart(&world).matches(": discarded it").count(), 2, "{}", chart(&world));
     let has_response = |kind: &EntryKind, response: Response| matches!(kind, EntryKind::Request(request) if request.response == response);
     assert_eq!(count_entries(&world, |kind| has_response(kind, Response::Discarded)), 2);
     assert_eq!(count_entries(&world, |kind| has_response(kind, Response::Stored)), 0);
