@@ -140,9 +140,11 @@ impl State {
     pub(super) fn tell_copy(&mut self, node: PeerId, key: &Key, digest: Digest, since: Timestamp) {
         let slot = slot(node, key);
         let is_seen = self.key_watch.response(key, &node).is_some_and(|held| held.digest() == Some(digest));
-        if is_seen && !self.log.told.has_any(slot) {
+        if is_seen {
             self.log.withdraw_change(node, key, digest, since);
-        } else {
+        }
+        // If the watch has yet to see another value there, it may see this one again after that.
+        if !is_seen || self.log.told.has_any(slot) {
             push_bounded(&mut self.log.told.0, (slot, digest), MAX_TOLD_COPIES);
         }
     }

@@ -174,6 +174,14 @@ fn watch_that_lags_behind_several_puts_adds_nothing() {
 }
 
 #[test]
+fn watch_that_skips_one_put_and_is_ahead_of_the_next_adds_nothing() {
+    let mut state = watching_state();
+    apply(&mut state, 10, [put_value(BOB), arrival(BOB, "red", StoreOutcome::Replaced)]);
+    apply(&mut state, 11, [watched(BOB, 3, "green"), put_value(BOB), arrival(BOB, "green", StoreOutcome::Replaced)]);
+    assert_eq!(groups(&state), ["bob sent red: replaced", "bob sent green: replaced"]);
+}
+
+#[test]
 fn value_that_a_put_sends_twice_is_one_entry() {
     let mut state = new_state();
     apply(&mut state, 10, [put_value(BOB), arrival(BOB, "red", StoreOutcome::KeptOwn)]);
