@@ -99,15 +99,17 @@ impl KeyReport {
         self.unanswered.len() < KEY_REPORT_REQUESTS.len()
     }
 
-    fn describe_value(&self) -> String {
+    fn describe_value(&self) -> Message {
         match &self.value {
             Some(value) => {
                 let expiry =
                     self.expires_in.map_or_default(|ttl| format!(" (expires in {})", format_short_duration(ttl)));
-                format!("value {}{expiry}", describe_record_value(&self.key, value, None))
+                Message::from("value ")
+                    + Message::from(describe_record_value(&self.key, value, None)).into_value()
+                    + expiry
             }
-            None if self.unanswered.contains(&RpcKind::GetValue) => "no response to GET_VALUE".to_owned(),
-            None => "no value".to_owned(),
+            None if self.unanswered.contains(&RpcKind::GetValue) => "no response to GET_VALUE".into(),
+            None => "no value".into(),
         }
     }
 

@@ -265,6 +265,10 @@ pub enum Warning {
     /// A peer's record was refused for lack of room.
     #[error("the store is full, so new records from peers are refused; restart with a --max-records above {limit}")]
     StoreFull { limit: usize },
+    /// A viewer's command has to wait. The message quotes it.
+    #[error("{0}")]
+    #[strum(serialize = "other")]
+    CommandWaits(String),
     /// A warning of which only the message is known, because it comes from a recording or its reader.
     #[error("{0}")]
     #[strum(serialize = "other")]

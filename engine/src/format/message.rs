@@ -38,6 +38,8 @@ enum Part {
     Warning,
     /// A sentence that only confirms the rest.
     Confirmation,
+    /// A text that is or may contain the value of a record. A message can have several, and all of them count.
+    Value,
 }
 
 impl Message {
@@ -117,6 +119,26 @@ impl Message {
         let Some(range) = self.range_of(&Part::Confirmation) else { return self };
         let before = self.text[..range.start].trim_end_matches(". ");
         self.slice(0..before.len()) + self.slice(range.end..self.len())
+    }
+
+    /// Marks the whole message as a text that a service's log must not have.
+    #[must_use]
+    pub fn into_value(self) -> Self {
+        self.marked(Part::Value)
+    }
+
+    /// Returns the text with an ellipsis in place of each value.
+    pub fn without_values(&self) -> String {
+        let mut text = String::new();
+        let mut end = 0;
+        for (range, _) in self.parts.iter().filter(|(_, part)| *part == Part::Value) {
+            if range.start >= end {
+                text.push_str(&self.text[end..range.start]);
+                text.push('…');
+            }
+            end = end.max(range.end);
+        }
+        text + &self.text[end..]
     }
 
     /// Marks the whole message as the name of a key.
@@ -243,10 +265,17 @@ impl Message {
             let is_inside = bounds.start <= range.start && range.end <= bounds.end;
             is_inside.then(|| range.start - bounds.start..range.end - bounds.start)
         };
+        // What is left of a value is still a value.
+        let cut = |range: &Range<usize>, part: &Part| match part {
+            Part::Value if range.start < bounds.end && bounds.start < range.end => {
+                shift(&(range.start.max(bounds.start)..range.end.min(bounds.end)))
+            }
+            _ => shift(range),
+        };
         Self {
             text: self.text[bounds.clone()].to_owned(),
             mentions: self.mentions.iter().filter_map(|(range, peer)| Some((shift(range)?, *peer))).collect(),
-            parts: self.parts.iter().filter_map(|(range, part)| Some((shift(range)?, part.clone()))).collect(),
+            parts: self.parts.iter().filter_map(|(range, part)| Some((cut(range, part)?, part.clone()))).collect(),
         }
     }
 }

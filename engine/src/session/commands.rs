@@ -153,7 +153,7 @@ impl CommandSender {
 
         self.hub
             .submit(command_id, &typed_line, &typed_command, scheduling, dispatch)
-            .map_err(|InboxFull| busy_message(&typed_line))?;
+            .map_err(|InboxFull| String::from(busy_message(&typed_line)))?;
         self.last_command_id = command_id;
         Ok(command_id)
     }

@@ -10,6 +10,7 @@ use super::{
 use crate::{
     dht::{Key, SignedValue, name::display_key, truncate_chars},
     event::{CommandId, CommandReply, RecordName, Warning, verdict::OutcomeCode},
+    format::Message,
     node::{
         context::{Context, Handled},
         message_size::{self, MAX_MESSAGE_SIZE},
@@ -41,10 +42,9 @@ impl Queries {
             return None;
         }
         self.refused_count += 1;
-        let line = truncate_chars(line, MAX_QUOTED_CHARS);
-        Some(CommandReply::busy(format!(
-            "{MAX_QUERIES} queries are already running; wait for some to finish. Not run: {line}"
-        )))
+        let reason = format!("{MAX_QUERIES} queries are already running; wait for some to finish. Not run: ");
+        let line = Message::from(truncate_chars(line, MAX_QUOTED_CHARS)).into_value();
+        Some(CommandReply::busy(Message::from(reason) + line))
     }
 
     /// Warns how many commands were refused. This waits until the other commands have ended, because their results

@@ -15,6 +15,7 @@ use crate::{
     command::{Command, DemoCommand, DirectQuery, NodeCommand, NodeSelector},
     dht::Key,
     event::CommandId,
+    format::Message,
 };
 
 /// Sends a command to the node or demo network that runs it.
@@ -24,8 +25,8 @@ pub(in crate::session) type Dispatch = Box<dyn FnOnce() -> Result<(), InboxFull>
 #[derive(PartialEq, Eq, Debug)]
 pub(in crate::session) struct InboxFull;
 
-pub(in crate::session) fn busy_message(line: &str) -> String {
-    format!("the node is busy and did not run this command: {line}")
+pub(in crate::session) fn busy_message(line: &str) -> Message {
+    Message::from("the node is busy and did not run this command: ") + Message::from(line).into_value()
 }
 
 /// When a command is dispatched.

@@ -129,7 +129,7 @@ pub(in crate::state) fn early_verdict(query: &Query) -> Option<Verdict> {
                 return None;
             }
             let value = describe_record_value(&query.key, value, query.wall_clock_start);
-            Some(success(opening(value) + " (still searching for other copies)"))
+            Some(success(opening(Message::from(value).into_value()) + " (still searching for other copies)"))
         }
         _ => None,
     }

@@ -135,7 +135,8 @@ fn append_local_copy(text: &mut Message, query: &Query, copies: &CopyReport, bes
     match (copies.kind, local_value, best_value) {
         (RecordKind::Value, Some(local_value), Some(best_value)) if local_value != best_value => {
             let local_value = describe_record_value(&query.key, local_value, query.wall_clock_start);
-            let _ = write!(text, "; this node holds a different value: {local_value}");
+            *text += "; this node holds a different value: ";
+            *text += Message::from(local_value).into_value();
             if let Some(signed) = SignedValue::decode(&query.key, best_value) {
                 let _ = write!(text, "; the peers hold {}", signed.describe(query.wall_clock_start));
             }

@@ -41,7 +41,11 @@ pub(super) fn get_verdict(query: &Query, state: &State) -> Verdict {
     let empty_note = if value.is_empty() { "empty value, " } else { "" };
     let location = if has_other_values { format_location_with_ids(holders) } else { format_location(holders).into() };
     let sender = sender_suffix(query, state, holders);
-    let mut text = opening(formatted_value) + format!(" ({empty_note}found ") + location + sender + ")";
+    let mut text = opening(Message::from(formatted_value).into_value())
+        + format!(" ({empty_note}found ")
+        + location
+        + sender
+        + ")";
 
     if query.is_cut_off {
         let explanation = explain_no_response(query, state);
@@ -145,7 +149,7 @@ fn format_other_values(query: &Query, best_value: &[u8]) -> Message {
             Some(signed) => signed.describe_briefly(query.wall_clock_start),
             None => preview_value_with_limit(value, MAX_OTHER_VALUE_CHARS),
         };
-        items.push(Message::from(value) + " (" + format_location_with_ids(holders) + ")");
+        items.push(Message::from(value).into_value() + " (" + format_location_with_ids(holders) + ")");
     }
 
     let omitted = others.len() - items.len();

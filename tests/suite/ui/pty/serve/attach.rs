@@ -202,7 +202,7 @@ fn idle_viewer_draws_few_frames() {
 fn viewer_jumps_between_the_past_and_the_present() {
     let mut server = Server::start(&[]);
     server.send("put early 1");
-    server.wait_for_notice("put early 1");
+    server.wait_for_notice("put early: ");
     let mut viewer = server.attach();
     // Playback continues after a jump, and the viewer is live again as soon as it has passed the last event. Jumping
     // back to the start at the lowest speed keeps it in the past for at least eight seconds.
@@ -336,7 +336,7 @@ fn lines_end_with_input_of_viewer_but_not_of_script() {
     let mut script = spawn_with_input(&mut attach_lines(&server), "put of-script 1\n");
     let mut viewer = spawn_with_input(&mut attach_lines(&server), " \t \nput of-viewer 1\n");
     wait_for_exit(&mut viewer);
-    server.wait_for_notice("put of-viewer 1");
+    server.wait_for_notice("put of-viewer: ");
     assert_eq!(script.try_wait().expect("failed to wait for the program"), None);
     kill(script);
     server.stop();

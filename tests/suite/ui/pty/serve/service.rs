@@ -61,6 +61,23 @@ fn startup_notices(folder: &TempDir, name: &str, value: &str) -> String {
 }
 
 #[test]
+fn log_has_keys_and_outcomes_but_no_values() {
+    let holder = Server::start(&[]);
+    let address = holder.address();
+    let server = Server::start(&["--peer", &address, "--record", "rec"]);
+    server.wait_for_text("rec", r#""change":"inserted""#);
+
+    server.send("put color secret1\nPUT color secret2\nget color\nptu color secret3\nput color \"secret4");
+    server.wait_for_notice("get color: … (found here and at 1 peer");
+    server.send(&format!("ask {address} color"));
+    server.wait_for_notice("on color: value …");
+
+    assert_contains(&server.notices(), "put color: acknowledged by 1 of 1 peer");
+    assert_not_contains(&server.notices(), "secret");
+    server.wait_for_text("rec", "put color secret1");
+}
+
+#[test]
 fn rotated_files_continue_after_hangup() {
     let mut server = Server::start(&WITH_RECORDING_AND_LOG);
     server.wait_for_text("log", "DEBUG");
@@ -108,7 +125,7 @@ fn rotated_records_are_written_again() {
 
     server.restart(&["--data", "data"]);
     server.send("get greeting");
-    server.wait_for_notice("get greeting: hello");
+    server.attach().wait_for("get greeting: hello");
     server.stop();
 }
 
@@ -161,7 +178,7 @@ fn notices_start_with_time_and_symbol() {
     server.wait_for_notice("get nothing: ");
     server.stop();
     let notices = server.notices();
-    for text in [" ✓ listening on", " > put greeting hello", " ✗ get nothing: ", " ! stopped by SIGTERM"] {
+    for text in [" ✓ listening on", " > put …", " ✗ get nothing: ", " ! stopped by SIGTERM"] {
         let line = notices.lines().find_map(|line| line.split_once(text));
         let (time, _) = line.unwrap_or_else(|| panic!("{text:?} is missing from\n{notices}"));
         assert_eq!(time.len(), "2026-03-01 14:05:09 +01:00".len(), "{notices}");
@@ -209,7 +226,7 @@ fn deleted_socket_is_recreated_but_socket_of_another_node_is_kept() {
     fs::remove_file(&socket).expect("failed to remove the socket");
     server.wait_for_notice(SOCKET_RECREATED_NOTICE);
     server.send("put greeting hello");
-    server.wait_for_notice("put greeting hello");
+    server.wait_for_notice("put greeting: ");
 
     let other_listener = UnixListener::bind(server.path("other")).expect("failed to create a socket");
     server.rename("other", "socket");
