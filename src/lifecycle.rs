@@ -103,7 +103,7 @@ pub enum Error {
     #[error(transparent)]
     Script(#[from] ScriptError),
     #[error("the script was not started: {0}")]
-    OutsideLan(#[from] kadscope_engine::node::lan_guard::OutsideLan),
+    OutsideLan(#[from] kadscope_engine::node::dial_guard::OutsideLan),
     #[error("{file}: {reason}")]
     ReadEvents { file: String, reason: OpenError },
     #[error(transparent)]

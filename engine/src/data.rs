@@ -8,6 +8,7 @@
 //! - `held-*.jsonl`, `dropped-*.jsonl` and `peers-*.jsonl` are described in [`cache`].
 //! - `received-*.jsonl` has the changes that `held-*.jsonl` still lacks.
 //! - `used-*.jsonl` shows how the directory has joined its network, and has each `--peer` that has responded.
+//! - `home-*.jsonl` has the local network that it belongs to, and `named-*.jsonl` the peers that a start last named.
 
 pub mod cache;
 mod disk;
@@ -43,7 +44,7 @@ use layout::{IDENTITY_FILE, JOURNAL_FILE, LOCK_FILE, Prefix};
 use lock::DirLock;
 pub use lock::LockOwner;
 use log::Log;
-pub use membership::{LockedDir, Refusal};
+pub use membership::{LockedDir, Refusal, Start};
 use records::{JournalEntry, Publication};
 pub use replaced::ReplacedValues;
 
@@ -193,10 +194,26 @@ impl DataDir {
         }
     }
 
+    /// Returns the text of [`Self::save_home`].
+    pub(crate) fn read_home(&mut self) -> Option<String> {
+        let mut home = None;
+        let result = CacheFile::new(self.cache_path(Prefix::Home)).read(|text, _| home = Some(text));
+        self.warnings.extend(result.err().map(Warning::Data));
+        home
+    }
+
+    /// Remembers the local network that the directory belongs to.
+    pub(crate) fn save_home(&mut self, home: &str) {
+        let path = self.cache_path(Prefix::Home);
+        if let Err(error) = self.mark_as_used().and_then(|()| membership::write_list(&path, &[home])) {
+            self.warnings.push(Warning::Data(cache::not_written(&path, &error)));
+        }
+    }
+
     /// Runs with and without mDNS share the journal, so another file must show which of them it belongs to.
     fn mark_as_used(&mut self) -> io::Result<()> {
         if !self.is_marked_as_used {
-            membership::write_used_file(&self.cache_path(Prefix::Used), &self.named_peers)?;
+            membership::write_list(&self.cache_path(Prefix::Used), &self.named_peers)?;
             self.is_marked_as_used = true;
         }
         Ok(())

@@ -127,6 +127,8 @@ pub struct State {
     pub remote_tables: RemoteTables,
     pub mdns: MdnsState,
     pub mdns_off_reason: Option<MdnsOffReason>,
+    /// Whether the node is in another local network than its home.
+    pub is_away: bool,
     pub notices: Notices,
     /// The keys that are offered for completion.
     pub known_keys: RecentKeys,
@@ -187,6 +189,7 @@ impl State {
             remote_tables: RemoteTables::default(),
             mdns: MdnsState::default(),
             mdns_off_reason: None,
+            is_away: false,
             notices: Notices::default(),
             known_keys: RecentKeys::default(),
             typed_keys: TypedKeys::default(),

@@ -98,6 +98,7 @@ impl NamedNetwork {
             access: Access::new(self.is_public, self.swarm_key.is_some()),
             has_named_peers: !self.bootstrap.is_empty(),
             is_loopback_only: false,
+            has_external: false,
         };
         let (mdns, _) = choose_discovery(settings, &[]);
         let mdns = if mdns.is_on() { "on" } else { "off" };

@@ -187,12 +187,13 @@ pub(super) struct Options {
 /// Two flags for one choice. Unlike other flags, they are not off by default, so `=false` chooses the opposite.
 #[derive(Clone, Copy, Debug, Default, Args)]
 pub(super) struct MdnsFlags {
-    /// Discover peers on the local network with mDNS, even with --peer, which merges the two networks. In a demo, this
-    /// requires --tcp [default: on, unless the node has named peers or listens only on loopback]
+    /// Discover peers on the local network with mDNS, and admit other networks too, which merges them. In a demo, this
+    /// requires --tcp [default: on for the local network alone, unless the node has named peers or --external, or listens
+    /// only on loopback]
     #[arg(long, overrides_with = "no_mdns", help_heading = help::NETWORK)]
     #[arg(value_name = "BOOL", num_args = 0..=1, require_equals = true, default_missing_value = "true", hide_possible_values = true)]
     mdns: Option<bool>,
-    /// Disable mDNS
+    /// Disable mDNS, and admit peers from any network
     #[arg(long, help_heading = help::NETWORK)]
     #[arg(value_name = "BOOL", num_args = 0..=1, require_equals = true, default_missing_value = "true", hide_possible_values = true)]
     no_mdns: Option<bool>,
@@ -493,6 +494,7 @@ impl Options {
         let default_alpha = if is_public && !self.disjoint_paths { PUBLIC_ALPHA } else { defaults.alpha };
 
         let mut peers = collect_addresses(self.peer);
+        let has_own_bootstrap = !self.bootstrap.is_empty();
         let mut bootstrap = match &network {
             Some(network) if self.bootstrap.is_empty() => network.bootstrap.clone(),
             _ => collect_addresses(self.bootstrap),
@@ -511,6 +513,7 @@ impl Options {
             listen,
             peers,
             network_peers,
+            has_own_bootstrap,
             name: self.name,
             external: self.external,
             security: node::Security {

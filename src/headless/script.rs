@@ -14,7 +14,7 @@ use kadscope_engine::{
     format::escape_unsafe_chars,
     node::{
         self,
-        lan_guard::{self, OutsideLan},
+        dial_guard::{self, OutsideLan},
     },
     session,
 };
@@ -119,7 +119,7 @@ impl ScriptLines {
     pub(super) async fn check_addresses(&self, node: &node::Config) -> Result<(), OutsideLan> {
         for command in self.known_commands() {
             if let Command::Node(command) = command {
-                lan_guard::check_command(node, &command).await?;
+                dial_guard::check_command(node, &command).await?;
             }
         }
         Ok(())

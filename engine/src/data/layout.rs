@@ -29,6 +29,10 @@ pub(super) enum Prefix {
     Peers,
     /// Each `--peer` that has responded, after a header whose time shows when a run last began to save with this hash.
     Used,
+    /// The local network that the directory belongs to.
+    Home,
+    /// The addresses in `--peer` and `--bootstrap` of the last start that had any, whether or not they responded.
+    Named,
 }
 
 impl Prefix {
@@ -158,7 +162,8 @@ pub(super) fn journals(dir: &Path) -> impl Iterator<Item = PathBuf> {
 
 /// Returns the prefix and hash of each file with peers or their records.
 pub(super) fn caches_newest_first(dir: &Path) -> Vec<(Prefix, String)> {
-    let mut files: Vec<_> = hashed_files(dir).filter(|(prefix, _)| *prefix != Prefix::Records).collect();
+    let is_cache = |prefix: &Prefix| !matches!(prefix, Prefix::Records | Prefix::Home | Prefix::Named);
+    let mut files: Vec<_> = hashed_files(dir).filter(|(prefix, _)| is_cache(prefix)).collect();
     files.sort_by_cached_key(|(prefix, hash)| Reverse(saved_at(&prefix.path(dir, hash))));
     files
 }

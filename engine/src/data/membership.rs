@@ -10,6 +10,7 @@ use std::{
 };
 
 use libp2p::multiaddr::Protocol;
+use serde::Serialize;
 
 use super::{
     Error,
@@ -35,6 +36,23 @@ pub struct LockedDir {
     pub(super) dir: PathBuf,
     pub(super) network: Network,
     pub(super) lock: DirLock,
+}
+
+/// How a start finds its peers.
+#[derive(Clone, Copy, Debug)]
+pub struct Start<'a> {
+    pub discovery: Discovery,
+    /// The addresses in `--peer`.
+    pub peers: &'a [Multiaddr],
+    /// The addresses in `--bootstrap`. Those of a built-in or configured network may change with any release.
+    pub bootstrap: &'a [Multiaddr],
+    pub may_move: bool,
+}
+
+impl Start<'_> {
+    fn addresses(self) -> Vec<Multiaddr> {
+        [self.peers, self.bootstrap].concat()
+    }
 }
 
 impl LockedDir {
@@ -71,60 +89,108 @@ impl LockedDir {
         self.network.saved_discoveries(&self.dir)
     }
 
-    /// Checks that a start with this discovery, and with these addresses in `--peer`, stays in the directory's network.
-    /// If it does not, and `may_move` is set, the directory leaves that network instead.
+    pub fn has_home(&self) -> bool {
+        self.home_path().exists()
+    }
+
+    fn home_path(&self) -> PathBuf {
+        Prefix::Home.path(&self.dir, &self.network.cache_hash(Discovery::Mdns))
+    }
+
+    /// Checks that a start stays in the directory's network. If it does not, and it may move, the directory leaves that
+    /// network instead. Returns whether it has.
     ///
     /// # Errors
     /// Returns a [`Refusal`], or an error if the files cannot be read or moved.
-    pub fn admit(&self, discovery: Discovery, peers: &[Multiaddr], may_move: bool) -> Result<(), Error> {
-        let [joined] = self.saved_discoveries()[..] else { return Ok(()) };
-        let hash = self.network.cache_hash(joined);
-        let saved_peers = CacheFile::new(Prefix::Peers.path(&self.dir, &hash)).readable_entries();
-        let named_peers = read_named_peers(&self.dir, &hash);
-
-        let conflict = match (joined, discovery, named_peers.last().and_then(|named| named.addresses.first())) {
-            (Discovery::Mdns, Discovery::Named, _) => Conflict::LeavesLan,
-            (Discovery::Named, Discovery::Mdns, _) => Conflict::EntersLan,
-            (Discovery::Named, Discovery::Named, Some(address))
-                if !peers.is_empty() && !is_any_known(peers, &[saved_peers, named_peers.clone()].concat()) =>
-            {
-                Conflict::UnknownPeers { known: address.clone() }
+    pub fn admit(&self, start: Start<'_>) -> Result<bool, Error> {
+        let io_error = |source| Error::Io { path: self.dir.clone(), source };
+        let new_hash = self.network.cache_hash(start.discovery);
+        let mut has_moved = false;
+        if let [joined] = self.saved_discoveries()[..]
+            && let Some(conflict) = self.find_conflict(joined, start)
+        {
+            let hash = self.network.cache_hash(joined);
+            let own_keys = journal::read_value_keys(&self.dir, &self.network)?;
+            if !start.may_move {
+                let mut keys = Log::new(&self.dir, &hash).read_value_keys();
+                keys.extend(Log::new(&self.dir, &self.network.moving_hash()).read_value_keys());
+                keys.extend(own_keys);
+                return Err(Refusal { dir: self.dir.clone(), value_count: keys.len(), conflict }.into());
             }
-            _ => return Ok(()),
-        };
-
-        let own_keys = journal::read_value_keys(&self.dir, &self.network)?;
-        if may_move {
-            let result = self.move_files(&hash, &self.network.cache_hash(discovery), &named_peers);
-            return result.map_err(|source| Error::Io { path: self.dir.clone(), source });
+            self.move_files(&hash, &new_hash).map_err(io_error)?;
+            has_moved = true;
         }
-        let mut keys = Log::new(&self.dir, &hash).read_value_keys();
-        keys.extend(Log::new(&self.dir, &self.network.moving_hash()).read_value_keys());
-        keys.extend(own_keys);
-        Err(Refusal { dir: self.dir.clone(), value_count: keys.len(), conflict }.into())
+        if start.may_move && self.has_home() {
+            self.leave_home().map_err(io_error)?;
+            has_moved = true;
+        }
+
+        let addresses = start.addresses();
+        let named_path = Prefix::Named.path(&self.dir, &new_hash);
+        // A look at the records without any peer must not lock out the usual command.
+        let is_new = !addresses.is_empty() || has_moved || !named_path.exists();
+        if start.discovery == Discovery::Named && is_new {
+            // On a full disk, the next start tries again.
+            let _ = write_list(&named_path, &addresses.iter().map(ToString::to_string).collect::<Vec<_>>());
+        }
+        Ok(has_moved)
+    }
+
+    fn find_conflict(&self, joined: Discovery, start: Start<'_>) -> Option<Conflict> {
+        match (joined, start.discovery) {
+            (Discovery::Mdns, Discovery::Mdns) => None,
+            (Discovery::Mdns, Discovery::Named) => Some(Conflict::LeavesLan),
+            (Discovery::Named, Discovery::Mdns) => Some(Conflict::EntersLan),
+            (Discovery::Named, Discovery::Named) => self.compare_peers(start),
+        }
+    }
+
+    /// Returns a conflict if a start names only peers of which the directory knows nothing.
+    fn compare_peers(&self, start: Start<'_>) -> Option<Conflict> {
+        let hash = self.network.cache_hash(Discovery::Named);
+        let saved_peers: Vec<SavedPeer> = CacheFile::new(Prefix::Peers.path(&self.dir, &hash)).readable_entries();
+        let named_peers = read_named_peers(&self.dir, &hash);
+        let last_start: CacheFile<String> = CacheFile::new(Prefix::Named.path(&self.dir, &hash));
+
+        // The first server of a cluster names only itself, so its saved peers count only if its last start is known.
+        let (addresses, witnesses) =
+            if last_start.exists() { (start.addresses(), &saved_peers[..]) } else { (start.peers.to_vec(), &[][..]) };
+        let known = named_peers.iter().rev().chain(witnesses).find_map(|peer| peer.addresses.first())?.clone();
+        let last_addresses = last_start.readable_entries();
+        let is_admitted = addresses.is_empty()
+            || addresses.iter().any(|address| last_addresses.contains(&address.to_string()))
+            || is_any_known(&addresses, &[saved_peers, named_peers].concat());
+        (!is_admitted).then_some(Conflict::UnknownPeers { known })
+    }
+
+    /// Forgets the home, and first its peers, which would join it to the next one.
+    fn leave_home(&self) -> io::Result<()> {
+        remove_if_present(&Prefix::Peers.path(&self.dir, &self.network.cache_hash(Discovery::Mdns)))?;
+        remove_if_present(&self.home_path())
     }
 
     /// Forgets all peers, and gives the values to another hash.
     ///
     /// The values pass through a hash of no kind, from which any start adopts them. Until the `used-*` file changes, it
     /// keeps the directory in its old network. So after a crash, the move can be repeated.
-    fn move_files(&self, from: &str, to: &str, named_peers: &[SavedPeer]) -> io::Result<()> {
+    fn move_files(&self, from: &str, to: &str) -> io::Result<()> {
         let used_path = Prefix::Used.path(&self.dir, from);
-        write_used_file(&used_path, named_peers)?;
+        write_list(&used_path, &read_named_peers(&self.dir, from))?;
         for hash in [from, self.network.hash()] {
             remove_if_present(&Prefix::Peers.path(&self.dir, hash))?;
         }
         layout::rename_caches(&self.dir, from, &self.network.moving_hash())?;
         sync_parent(&used_path)?;
 
-        write_used_file(&used_path, &[])?;
+        write_list(&used_path, &[] as &[SavedPeer])?;
         fs::rename(&used_path, Prefix::Used.path(&self.dir, to))?;
         sync_parent(&used_path)
     }
 }
 
-pub(super) fn write_used_file(path: &Path, named_peers: &[SavedPeer]) -> io::Result<()> {
-    disk::replace(path, |file| cache::write_entries(file, time_of_day::now(), named_peers.iter().map(Ok)))
+/// Replaces a file with a header and these entries, even if there are none.
+pub(super) fn write_list(path: &Path, entries: &[impl Serialize]) -> io::Result<()> {
+    disk::replace(path, |file| cache::write_entries(file, time_of_day::now(), entries.iter().map(Ok)))
 }
 
 /// Returns each `--peer` that has responded. If that list is damaged, the saved peers stand in for its lost entries.

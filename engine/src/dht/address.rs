@@ -42,7 +42,7 @@ impl AddressScope {
 
     /// Returns the scope of an IP address. An IPv6 address that embeds an IPv4 address (mapped, NAT64, 6to4) has the
     /// scope of the embedded address.
-    fn from_ip(ip: IpAddr) -> Option<Self> {
+    pub fn from_ip(ip: IpAddr) -> Option<Self> {
         match ip.to_canonical() {
             IpAddr::V4(ip) => Self::from_ipv4(ip),
             IpAddr::V6(ip) => match ip.segments() {

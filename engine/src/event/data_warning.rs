@@ -86,6 +86,19 @@ pub enum DataWarning {
     #[error("{}", MdnsOffReason::SavedNetwork)]
     #[strum(serialize = "data_without_mdns")]
     WithoutMdns,
+    /// A start without mDNS would otherwise open the directory's local network to outsiders.
+    #[error(
+        "the data directory belongs to the local network {subnet}, so this node still refuses all others. To serve \
+         them, use another directory, or add --move-data once, which gives them the saved values"
+    )]
+    #[strum(serialize = "data_confined")]
+    Confined { subnet: String },
+    #[error(
+        "the data directory has moved, but its former peers will call this node again if its port is the same, and so \
+         merge the two networks. To keep them apart, restart with another port in --listen"
+    )]
+    #[strum(serialize = "data_moved_with_port")]
+    MovedWithPort,
     /// The directory has no records for this network, but has some for another.
     #[error(
         "{dir} has records only for another network, so check --network, --protocol and --swarm-key. \

@@ -20,6 +20,7 @@ pub enum MdnsOffReason {
     NamedPeers,
     Loopback,
     SavedNetwork,
+    External,
 }
 
 impl fmt::Display for MdnsOffReason {
@@ -27,6 +28,7 @@ impl fmt::Display for MdnsOffReason {
         let cause = match self {
             Self::NamedPeers => "you have named peers",
             Self::Loopback => "this node listens only on loopback",
+            Self::External => "this node has an external address",
             Self::SavedNetwork => "the data directory has joined its network without it",
         };
         let options =

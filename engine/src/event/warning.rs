@@ -6,7 +6,11 @@ use libp2p::{Multiaddr, PeerId, multiaddr::Protocol};
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
 use crate::{
-    dht::{AddressScope, Failure, Key, field, name::display_key, peer_id_from_address, short_id, strip_peer_id},
+    dht::{
+        AddressScope, Failure, Key, field,
+        name::{display_key, format_short_address},
+        peer_id_from_address, short_id, strip_peer_id,
+    },
     event::{DataWarning, reachability_advice},
     format::{format_long_duration, inflect, list_names, pluralize},
 };
@@ -265,6 +269,27 @@ pub enum Warning {
     /// A peer's record was refused for lack of room.
     #[error("the store is full, so new records from peers are refused; restart with a --max-records above {limit}")]
     StoreFull { limit: usize },
+    /// A confined node has refused a caller. `is_saved` tells whether a data directory has its home.
+    #[error(
+        "refused a connection from {from}, which is outside the local network. To serve other networks instead, \
+         restart with --no-mdns{}",
+        if *.is_saved { " --move-data, which gives them the saved values" } else { "" }
+    )]
+    OutsideCaller { from: String, is_saved: bool },
+    /// A confined node has a link that is not its home.
+    #[error(
+        "{subnet} is another network than this node's home, so the node keeps its {} and admits only the peers that \
+         it knows. To give its values to this network, `dial` a peer here{}",
+        pluralize(*.value_count, "value"),
+        if *.is_saved {
+            ", or restart with --move-data. To join without them, use another data directory"
+        } else {
+            ". To join without them, restart kadscope"
+        }
+    )]
+    OtherLocalNetwork { subnet: String, value_count: usize, is_saved: bool },
+    #[error("this node's home is now {subnet}, whose peers get its values")]
+    HomeMoved { subnet: String },
     /// A viewer's command has to wait. The message quotes it.
     #[error("{0}")]
     #[strum(serialize = "other")]
@@ -298,6 +323,11 @@ pub fn describe_dial_failure(address: &Multiaddr, failure: &Failure) -> String {
         (Some(Protocol::Dnsaddr(name)), Failure::NoSuchName) => format!(
             "the DNS server returned no TXT record with addresses for _dnsaddr.{name}. Some routers never return TXT \
              records. If your router is one of them, use a peer's IP address (with --network, pass it to --bootstrap)"
+        ),
+        (_, Failure::NotLocal) => format!(
+            "{0} is outside the local network, and connecting would share all values between the two networks. To join \
+             only that one, start kadscope with --peer {0}. To merge them, start it with --mdns",
+            format_short_address(address)
         ),
         (_, Failure::ClosedThere) => format!("{failure}{CLOSED_HANDSHAKE_HINT}"),
         (Some(Protocol::Ip4(ip)), Failure::Refused) if ip.is_loopback() => format!("{failure}. {ip} {LOOPBACK_HINT}"),
@@ -377,9 +407,10 @@ impl Warning {
     ///
     /// # Panics
     /// This function does not panic, because the peer ID and the address that it parses are constants.
-    pub fn samples() -> [Self; 54] {
+    pub fn samples() -> [Self; 59] {
         let peer = || PeerId::from_bytes(&[0, 1, 7]).expect("an identity multihash");
         let file = || "FILE".to_owned();
+        let subnet = || "10.0.0.0/24".to_owned();
         let reason = || "the reason".to_owned();
         [
             Self::NoAddress,
@@ -465,6 +496,11 @@ impl Warning {
                 remedy: "start with --no-mdns".to_owned(),
             }),
             Self::Data(DataWarning::WithoutMdns),
+            Self::OutsideCaller { from: "5.6.7.8".to_owned(), is_saved: false },
+            Self::OtherLocalNetwork { subnet: subnet(), value_count: 7, is_saved: false },
+            Self::HomeMoved { subnet: subnet() },
+            Self::Data(DataWarning::Confined { subnet: subnet() }),
+            Self::Data(DataWarning::MovedWithPort),
         ]
     }
 }

@@ -4,6 +4,7 @@
 
 mod autonat;
 mod boxed;
+mod home_label;
 mod keep_alive;
 
 use std::{io, num::NonZeroUsize, ops::Range, time::Duration};
@@ -18,7 +19,7 @@ use libp2p::{
 };
 
 use super::{
-    Config, host::open_files, kademlia::Kademlia, message_size::MAX_RESPONSE_SIZE, store::Store,
+    Config, home::Gate, host::open_files, kademlia::Kademlia, message_size::MAX_RESPONSE_SIZE, store::Store,
     transport::ResolvedDials, upkeep::PeerKind, version_protocol, wire,
 };
 use crate::{
@@ -30,6 +31,7 @@ use boxed::Boxed;
 use keep_alive::KeepAlive;
 
 pub(super) use autonat::{DIAL_REQUEST_PROTOCOL, DialBack};
+pub(super) use home_label::HomeLabel;
 pub(super) use keep_alive::KeepReason;
 
 /// Allows for one simultaneous dial from each side, plus two spare connections.
@@ -53,6 +55,7 @@ pub(super) struct Behaviour {
     identify: Boxed<identify::Behaviour>,
     ping: Boxed<ping::Behaviour, true>,
     pub(super) keep_alive: Toggle<KeepAlive>,
+    pub(super) home_label: Toggle<HomeLabel>,
     /// Sends requests for clients that borrow one of this node's connections. It is disabled on demo nodes, which
     /// never refuse a new connection.
     pub(super) lent: Toggle<wire::Behaviour>,
@@ -65,7 +68,7 @@ pub(super) struct Behaviour {
 }
 
 impl Behaviour {
-    pub(super) fn new(config: &Config, resolved: ResolvedDials) -> io::Result<Self> {
+    pub(super) fn new(config: &Config, resolved: ResolvedDials, gate: Option<Gate>) -> io::Result<Self> {
         let me = config.identity.public().to_peer_id();
         let mdns_config = mdns::Config { query_interval: draw_mdns_query_interval(), ..mdns::Config::default() };
         let mdns = config.mdns.is_on().then(|| mdns::tokio::Behaviour::new(mdns_config, me)).transpose()?;
@@ -77,7 +80,8 @@ impl Behaviour {
             .with_cache_size(0);
         Ok(Self {
             limits: build_connection_limits(config).into(),
-            kad: Kademlia::new(me, build_kad(config)?, config, resolved),
+            home_label: gate.is_some().then(HomeLabel::default).into(),
+            kad: Kademlia::new(me, build_kad(config)?, config, resolved, gate),
             identify: Boxed(identify::Behaviour::new(identify)),
             ping: Boxed(ping::Behaviour::new(ping::Config::new())),
             keep_alive: build_keep_alive(config).into(),

@@ -7,7 +7,7 @@ use libp2p::kad::{RoutingUpdate, store::RecordStore as _};
 use super::{
     Node, SubmittedCommand, behaviour,
     context::Handled,
-    lan_guard::CheckedCommand,
+    dial_guard::CheckedCommand,
     message_size::{self, MAX_MESSAGE_SIZE},
     queries::{self, CopyTarget, RecordScope, key_too_long_reply, write_error_reply},
     reachability::not_checked_reply,
@@ -30,7 +30,7 @@ impl Node {
             return self.ctx.finish_command(command_id, refusal);
         }
 
-        let Some(guard) = &mut self.lan_guard else { return self.dispatch_command(command_id, command) };
+        let Some(guard) = &mut self.dial_guard else { return self.dispatch_command(command_id, command) };
         let known = match command {
             NodeCommand::Dial(DialTarget::Peer(peer)) | NodeCommand::Add { peer, address: None }
                 if !self.ctx.swarm.is_connected(&peer) =>
@@ -39,7 +39,7 @@ impl Node {
             }
             _ => Vec::new(),
         };
-        if let Some(checked) = guard.check(&self.ctx.config, command_id, command, &known) {
+        if let Some(checked) = guard.check(command_id, command, known) {
             self.on_command_checked(checked);
         }
     }
@@ -102,6 +102,9 @@ impl Node {
             NodeCommand::Crawl(plan) => self.probes.start_crawl(ctx, &mut self.peers, command_id, plan),
             NodeCommand::StopCrawl => self.probes.stop_crawl().into(),
             NodeCommand::Dial(target) => {
+                if let Some((gate, peer)) = ctx.gate.as_ref().zip(target.peer()) {
+                    gate.invite(peer);
+                }
                 let handled = match self.peers.dial(ctx, &mut self.routing, command_id, target) {
                     ControlFlow::Break(handled) => handled,
                     ControlFlow::Continue(peer) => self.probes.start_dial(ctx, &self.peers, command_id, peer),

@@ -9,18 +9,19 @@ use std::{
     time::Duration,
 };
 
-use libp2p::{Multiaddr, identity::Keypair};
+use libp2p::{Multiaddr, identity::Keypair, multiaddr::Protocol};
 use parking_lot::Mutex;
 
 use super::{
     Contact, Counter, ExitControl, JoinProgress, JoinSink, Policy, SavedState, Security, StatisticsSink, SwarmKey,
     discovery::{Access, DiscoverySettings, MdnsChoice, choose_discovery},
+    home::Home,
     link::PathEnd,
     transport,
 };
 use crate::{
     command::ModeChoice,
-    data::{self, DataDir, LockOwner, LockedDir, Network, SharedDataDir},
+    data::{self, DataDir, Discovery, LockOwner, LockedDir, Network, SharedDataDir, Start},
     dht::{
         ALPHA, AddressScope, MAX_K, Mode, NodeEvent, PROTOCOL, PeerId, RECORD_TTL, REPLICATION_INTERVAL,
         REPROVIDE_INTERVAL, REPUBLISH, SessionInfo,
@@ -83,6 +84,8 @@ pub struct Config {
     /// The entries of `peers` that are bootstrap peers of a named network. They serve many nodes, so idle connections
     /// to them are not kept open.
     pub network_peers: Vec<Multiaddr>,
+    /// Whether `network_peers` come from `--bootstrap`, instead of the definition of the network.
+    pub has_own_bootstrap: bool,
     /// Additional addresses to announce as external, regardless of the listen addresses.
     pub external: Vec<Multiaddr>,
     pub security: Security,
@@ -107,6 +110,8 @@ pub struct Config {
     pub republish_interval: Duration,
     /// The data directory in which this node's records and known peers persist across restarts.
     pub data: Option<SharedDataDir>,
+    /// The local network that the data directory belongs to, unless this start lifts the confinement to it.
+    pub home: Option<Home>,
     /// Warnings to emit at startup.
     pub warnings: Vec<Warning>,
     /// The limit on stored values and, separately, on keys with providers. A regular node's own records count
@@ -155,6 +160,7 @@ impl Config {
             listen: Vec::new(),
             peers: Vec::new(),
             network_peers: Vec::new(),
+            has_own_bootstrap: false,
             external: Vec::new(),
             security: Security::default(),
             network: None,
@@ -169,6 +175,7 @@ impl Config {
             record_ttl: RECORD_TTL,
             republish_interval: REPUBLISH,
             data: None,
+            home: None,
             warnings: Vec::new(),
             max_records: DEFAULT_MAX_RECORDS,
             is_reachable: true,
@@ -202,6 +209,16 @@ impl Config {
         self.mdns.is_on() && self.protocol == PROTOCOL && self.security.swarm_key.is_none() && !self.policy.is_simulated
     }
 
+    /// Returns whether the node talks only to this machine and to one local network.
+    pub(super) fn is_confined(&self) -> bool {
+        self.home.is_some() || (self.mdns == MdnsChoice::OnByDefault && self.network.is_none())
+    }
+
+    pub(super) fn has_fixed_port(&self) -> bool {
+        let is_fixed = |part| matches!(part, Protocol::Tcp(1..) | Protocol::Udp(1..) | Protocol::Memory(1..));
+        self.listen.iter().flatten().any(is_fixed)
+    }
+
     /// Returns whether the chosen mode makes the node a server.
     pub(super) fn is_server(&self) -> bool {
         self.mode == ModeChoice::Server || (self.mode == ModeChoice::Auto && !self.external.is_empty())
@@ -229,6 +246,7 @@ impl Config {
             access: Access::new(self.is_public, self.security.swarm_key.is_some()),
             has_named_peers: !self.peers.is_empty(),
             is_loopback_only: self.listen.iter().all(is_loopback),
+            has_external: !self.external.is_empty(),
         }
     }
 
@@ -249,17 +267,32 @@ impl Config {
         let locked = LockedDir::new(dir, owner, network)?;
 
         let settings = self.discovery_settings(options.mdns);
-        let (mdns, discovery) = choose_discovery(settings, &locked.saved_discoveries());
-        if settings.access == Access::Open {
-            let peers: Vec<Multiaddr> = self.named_peers().cloned().collect();
-            locked.admit(discovery, &peers, options.may_move)?;
+        let (mdns, mut discovery) = choose_discovery(settings, &locked.saved_discoveries());
+        if options.may_move && !mdns.is_on() && locked.has_home() {
+            discovery = Discovery::Named;
         }
         self.mdns = mdns;
+        if settings.access == Access::Open {
+            let peers: Vec<Multiaddr> = self.named_peers().cloned().collect();
+            let bootstrap = if self.has_own_bootstrap { &self.network_peers[..] } else { &[] };
+            let has_moved = locked.admit(Start { discovery, peers: &peers, bootstrap, may_move: options.may_move })?;
+            if has_moved && self.has_fixed_port() && !self.is_confined() {
+                self.warnings.push(Warning::Data(DataWarning::MovedWithPort));
+            }
+        }
         if mdns.off_reason() == Some(MdnsOffReason::SavedNetwork) {
             self.warnings.push(Warning::Data(DataWarning::WithoutMdns));
         }
 
-        let data = Arc::new(Mutex::new(DataDir::open(locked, discovery)?));
+        let mut data = DataDir::open(locked, discovery)?;
+        if mdns != MdnsChoice::On {
+            self.home = data.read_home().as_deref().and_then(Home::parse);
+        }
+        if let Some(home) = self.home.filter(|_| !mdns.is_on()) {
+            self.warnings.push(Warning::Data(DataWarning::Confined { subnet: home.subnet().to_string() }));
+        }
+
+        let data = Arc::new(Mutex::new(data));
         self.data = Some(data.clone());
         Ok(data)
     }

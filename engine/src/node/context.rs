@@ -6,7 +6,7 @@ use libp2p::{Swarm, kad};
 use tracing::debug;
 
 use super::{
-    CommandSignal, Config, Error, Observer, behaviour::Behaviour, exchanges::ExchangeId, host::interfaces,
+    CommandSignal, Config, Error, Observer, behaviour::Behaviour, exchanges::ExchangeId, home::Gate, host::interfaces,
     kademlia::Kademlia, log_target, statistics::Statistic, store::Store, transport, version_protocol,
 };
 use crate::{
@@ -35,6 +35,8 @@ pub(super) struct Context {
     pub(super) swarm: Swarm<Behaviour>,
     /// This is `None` for a demo node.
     pub(super) byte_counter: Option<transport::ByteCounter>,
+    /// This is `None` unless the node is confined to its home.
+    pub(super) gate: Option<Gate>,
     observer: Option<Box<dyn Observer>>,
     /// The mode that was last reported.
     mode: Mode,
@@ -46,6 +48,7 @@ impl Context {
         let local_peer_id = config.identity.public().to_peer_id();
         let resolved = transport::ResolvedDials::default();
         let byte_counter = (!config.policy.is_simulated).then(transport::ByteCounter::default);
+        let gate = config.is_confined().then(|| Gate::new(config.home));
         let transport = transport::build(
             &config.identity,
             &config.listen,
@@ -53,12 +56,14 @@ impl Context {
             &config.security,
             resolved.clone(),
             byte_counter.as_ref(),
+            gate.clone(),
         )?;
         let swarm_config =
             libp2p::swarm::Config::with_tokio_executor().with_idle_connection_timeout(config.policy.idle_timeout);
-        let mut swarm = Swarm::new(transport, Behaviour::new(&config, resolved)?, local_peer_id, swarm_config);
+        let behaviour = Behaviour::new(&config, resolved, gate.clone())?;
+        let mut swarm = Swarm::new(transport, behaviour, local_peer_id, swarm_config);
         let mode = kadscope_tap::convert_mode(swarm.behaviour_mut().kad.kad_mut().mode());
-        Ok(Self { config, local_peer_id, swarm, byte_counter, observer, mode })
+        Ok(Self { config, local_peer_id, swarm, byte_counter, gate, observer, mode })
     }
 
     /// Returns libp2p's Kademlia behaviour. Queries must be started through the wrapper instead.

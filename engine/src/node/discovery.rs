@@ -56,6 +56,7 @@ pub struct DiscoverySettings {
     /// Whether there is a `--peer` or a bootstrap peer.
     pub has_named_peers: bool,
     pub is_loopback_only: bool,
+    pub has_external: bool,
 }
 
 /// Returns whether a node uses mDNS, and which kind of files it needs. `saved` has the kinds that its data directory has,
@@ -67,6 +68,7 @@ pub fn choose_discovery(settings: DiscoverySettings, saved: &[Discovery]) -> (Md
         _ if settings.has_named_peers => MdnsChoice::OffByDefault(MdnsOffReason::NamedPeers),
         _ if saved.first() == Some(&Discovery::Named) => MdnsChoice::OffByDefault(MdnsOffReason::SavedNetwork),
         _ if settings.is_loopback_only => MdnsChoice::OffByDefault(MdnsOffReason::Loopback),
+        _ if settings.has_external => MdnsChoice::OffByDefault(MdnsOffReason::External),
         _ => MdnsChoice::OnByDefault,
     };
     // Without named peers, a node dials only the peers that it has saved.
@@ -78,7 +80,7 @@ pub fn choose_discovery(settings: DiscoverySettings, saved: &[Discovery]) -> (Md
 mod tests {
     use Discovery::{Mdns, Named};
     use MdnsChoice::{Off, OffByDefault, On, OnByDefault};
-    use MdnsOffReason::{Loopback, NamedPeers, SavedNetwork};
+    use MdnsOffReason::{External, Loopback, NamedPeers, SavedNetwork};
 
     use super::*;
 
@@ -89,6 +91,7 @@ mod tests {
             access: Access::new(has("public"), has("swarm-key")),
             has_named_peers: has("peer"),
             is_loopback_only: has("loopback"),
+            has_external: has("external"),
         }
     }
 
@@ -98,6 +101,9 @@ mod tests {
             ("", &[][..], (OnByDefault, Mdns)),
             ("peer", &[], (OffByDefault(NamedPeers), Named)),
             ("loopback", &[], (OffByDefault(Loopback), Named)),
+            ("external", &[], (OffByDefault(External), Named)),
+            ("external", &[Mdns], (OffByDefault(External), Mdns)),
+            ("mdns external", &[], (On, Mdns)),
             ("no-mdns", &[], (Off, Named)),
             ("mdns peer loopback", &[], (On, Mdns)),
             ("swarm-key peer", &[], (On, Mdns)),

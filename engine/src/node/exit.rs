@@ -3,7 +3,7 @@
 use std::{collections::HashSet, mem, time::Duration};
 
 use futures::StreamExt as _;
-use libp2p::{identify, kad, multiaddr::Protocol, swarm::SwarmEvent};
+use libp2p::{identify, kad, swarm::SwarmEvent};
 use tokio::{
     task::coop::consume_budget,
     time::{Instant, sleep_until, timeout_at},
@@ -18,7 +18,7 @@ use super::{
     version_protocol::{self, Request},
 };
 use crate::{
-    dht::{Key, Mode, Multiaddr, PeerId},
+    dht::{Key, Mode, PeerId},
     event::Warning,
 };
 
@@ -131,7 +131,7 @@ impl Node {
     /// They would not dial it again either, so a node that can come back at the same address says nothing.
     async fn say_goodbye(&mut self) {
         let mut untold: HashSet<PeerId> = self.ctx.swarm.connected_peers().copied().collect();
-        if untold.is_empty() || self.ctx.mode() == Mode::Client || self.ctx.config.listen.iter().any(has_fixed_port) {
+        if untold.is_empty() || self.ctx.mode() == Mode::Client || self.ctx.config.has_fixed_port() {
             return;
         }
 
@@ -176,8 +176,4 @@ impl Node {
         self.queries.store_received_values(&mut self.ctx);
         event
     }
-}
-
-fn has_fixed_port(address: &Multiaddr) -> bool {
-    address.iter().any(|part| matches!(part, Protocol::Tcp(1..) | Protocol::Udp(1..) | Protocol::Memory(1..)))
 }

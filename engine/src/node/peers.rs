@@ -14,6 +14,7 @@ mod mdns;
 mod names;
 mod pending_dials;
 mod redial;
+mod refusals;
 mod remembered;
 mod returned;
 mod table_keeper;
@@ -240,7 +241,9 @@ impl Peers {
         &ClosedConnection { peer, is_watched, .. }: &ClosedConnection<'_>,
         failure: Failure,
     ) {
-        self.pending_dials.finish_connected(ctx, routing, peer);
+        if !failure.is_confinement() {
+            self.pending_dials.finish_connected(ctx, routing, peer);
+        }
         let connected = self.connected.remove(&peer);
         self.ipfs_nodes.excluded.remove(&peer);
         ctx.kad().store_mut().on_peer_disconnected(&peer);
@@ -255,7 +258,9 @@ impl Peers {
             if has_left {
                 ctx.kad().store_mut().on_peer_gone(peer);
             }
-            if has_left && !self.is_named(ctx, peer) && !self.redials.is_bootstrap(peer) {
+            if failure.is_confinement() {
+                self.redials.on_refused(peer, &failure);
+            } else if has_left && !self.is_named(ctx, peer) && !self.redials.is_bootstrap(peer) {
                 self.redials.forget(peer);
             } else if was_kept {
                 self.redial_kept_peer(ctx, peer, &connected, &failure);
@@ -266,7 +271,10 @@ impl Peers {
         }
 
         self.hasten_redials_if_alone(ctx);
-        ctx.emit(NodeEvent::Disconnected { peer, failure });
+        ctx.emit(NodeEvent::Disconnected { peer, failure: failure.clone() });
+        if failure.is_confinement() {
+            self.report_refusal(ctx, peer, failure);
+        }
         routing.schedule_report();
     }
 

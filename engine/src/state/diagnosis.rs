@@ -1,5 +1,6 @@
 //! What the state means: the results of queries, and explanations of attacks, outages and mistakes.
 
+mod confinement;
 mod density;
 pub(super) mod firewall;
 mod ipv6;

@@ -341,6 +341,10 @@ impl Notices {
         if is_running { line.split_whitespace().nth(1) } else { None }
     }
 
+    pub(super) fn is_dialing(&self) -> bool {
+        !self.running_dials.is_empty()
+    }
+
     /// Forgets the IDs of commands, which a restarted node uses again.
     pub(super) fn forget_commands(&mut self) {
         self.answered_commands.clear();

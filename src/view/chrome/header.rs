@@ -253,6 +253,9 @@ fn badges(scene: &Scene) -> Vec<Part> {
         Mode::Client if state.is_tapped() => add(1, "client: call set_mode(Some(Mode::Server)) to serve", theme.active),
         Mode::Client => add(2, "client", theme.active),
     }
+    if state.is_away {
+        add(0, "away from home", theme.active);
+    }
     if Reachability::overall(&state.reachability) == Some(Reachability::NotReachable) {
         add(1, "not reachable", theme.bad);
     }

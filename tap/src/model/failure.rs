@@ -83,6 +83,14 @@ pub enum Failure {
     OpenFiles(u64),
     /// The remote peer did not respond in time.
     TimedOut,
+    /// This node talks only to its local network, and the address is outside it.
+    NotLocal,
+    /// The peer is a stranger on another local network than this node's home.
+    Away,
+    /// The peer has refused this node as [`Self::NotLocal`].
+    PeerLocalOnly,
+    /// The peer has refused this node as [`Self::Away`].
+    PeerAway,
     /// Any other failure, with its original message.
     Other(String),
 }
@@ -122,6 +130,10 @@ impl Failure {
             Self::TooLarge => "too_large",
             Self::TooManyProviders => "too_many_providers",
             Self::OpenFiles(_) => "open_files",
+            Self::NotLocal => "not_local",
+            Self::Away => "away",
+            Self::PeerLocalOnly => "peer_local_only",
+            Self::PeerAway => "peer_away",
             Self::Other(_) => "other",
         }
     }
@@ -153,7 +165,15 @@ impl Failure {
                 | Self::LinkLocal
                 | Self::NotAllowed
                 | Self::OpenFiles(_)
+                | Self::NotLocal
+                | Self::Away
         )
+    }
+
+    /// Returns whether one of the two nodes keeps the other out of its local network.
+    #[must_use]
+    pub fn is_confinement(&self) -> bool {
+        matches!(self, Self::NotLocal | Self::Away | Self::PeerLocalOnly | Self::PeerAway)
     }
 
     /// Returns an example of each variant, for use in tests and documentation tables.
@@ -161,7 +181,7 @@ impl Failure {
     /// # Panics
     /// This function never panics, because the only value that it parses is a valid constant.
     #[must_use]
-    pub fn samples() -> [Self; 31] {
+    pub fn samples() -> [Self; 35] {
         [
             Self::TimedOut,
             Self::Refused,
@@ -194,6 +214,10 @@ impl Failure {
             Self::TooManyProviders,
             Self::OpenFiles(256),
             Self::Other("something else".to_owned()),
+            Self::NotLocal,
+            Self::Away,
+            Self::PeerLocalOnly,
+            Self::PeerAway,
         ]
     }
 }
@@ -242,6 +266,10 @@ impl fmt::Display for Failure {
             Self::OpenFiles(limit) => {
                 return write!(f, "open file limit of {limit} reached (`ulimit -n`); each connection uses one file");
             }
+            Self::NotLocal => "not dialed: the address is outside the local network",
+            Self::Away => "this node belongs to another network, and admits only the peers that it knows",
+            Self::PeerLocalOnly => "the peer may serve only its own network, unless it is started with --no-mdns",
+            Self::PeerAway => "the peer belongs to another network, and admits only the peers that it knows",
             Self::Other(message) if message.is_empty() => "no reason given",
             Self::Other(message) => return f.write_str(&sanitize_message(message)),
         };

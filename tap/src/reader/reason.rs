@@ -44,7 +44,7 @@ impl From<&Failure> for Progress {
             Failure::Reset | Failure::Closed | Failure::ClosedThere => Self::Closed,
             Failure::Refused => Self::Refused,
             Failure::TimedOut => Self::TimedOut,
-            Failure::Other(_) | Failure::OpenFiles(_) => Self::Unexplained,
+            Failure::Other(_) | Failure::OpenFiles(_) | Failure::Away => Self::Unexplained,
             Failure::Unreachable | Failure::NotAllowed | Failure::NoListener => Self::NoRoute,
             Failure::NameServers => Self::NameUnresolved,
             Failure::NoSuchName | Failure::LinkLocal => Self::NoUsableAddress,

@@ -1,6 +1,10 @@
 //! Facts about this machine's network interfaces, which all nodes of the process share.
 
-use std::{collections::HashSet, net::IpAddr, time::Duration};
+use std::{
+    collections::HashSet,
+    net::{IpAddr, Ipv4Addr, Ipv6Addr, UdpSocket},
+    time::Duration,
+};
 
 use if_addrs::IfAddr;
 use parking_lot::Mutex;
@@ -8,6 +12,8 @@ use tokio::time::Instant;
 
 /// How long the list of addresses is reused. Reading it takes several system calls, and every dial needs it.
 const CACHE_TTL: Duration = Duration::from_secs(1);
+/// The port for datagrams that no program is meant to read.
+pub(super) const DISCARD_PORT: u16 = 9;
 
 struct AddressCache {
     read_at: Instant,
@@ -42,6 +48,18 @@ pub(in crate::node) fn is_in_own_subnet(address: IpAddr) -> bool {
         (IfAddr::V6(own), IpAddr::V6(address)) => own.ip & own.netmask == address & own.netmask,
         _ => false,
     })
+}
+
+/// Asks the operating system which local address it would use to reach `remote`. No packet is sent.
+pub(in crate::node) fn source_address_for(remote: IpAddr) -> Option<IpAddr> {
+    let unspecified = if remote.is_ipv4() { Ipv4Addr::UNSPECIFIED.into() } else { IpAddr::from(Ipv6Addr::UNSPECIFIED) };
+    let socket = UdpSocket::bind((unspecified, 0)).ok()?;
+    socket.connect((remote, DISCARD_PORT)).ok()?;
+    socket.local_addr().ok().map(|address| address.ip())
+}
+
+pub(in crate::node) fn has_route_to(remote: IpAddr) -> bool {
+    source_address_for(remote).is_some()
 }
 
 /// Returns whether this machine can reach other machines over IPv6, but not over IPv4.

@@ -1,13 +1,18 @@
 //! Removes data from messages that would mislead kad: unspecified and link-local addresses, loopback addresses from a
 //! peer on another machine (which would point to this machine instead), and more peers than an honest implementation
-//! returns.
+//! returns. A confined node also drops the referrals that it may not dial.
 
 use std::collections::{HashMap, HashSet};
 
 use kadscope_tap::{FromHandler, ToHandler};
-use libp2p::{Multiaddr, PeerId, kad::KadPeer, swarm::FromSwarm};
+use libp2p::{
+    Multiaddr, PeerId,
+    kad::{KadPeer, QueryId},
+    swarm::FromSwarm,
+};
 
 use crate::node::{
+    home::{Gate, Verdict},
     host::interfaces,
     transport::{self, ResolvedDials},
 };
@@ -24,11 +29,12 @@ pub(super) struct AddressFilter {
     remote_peers: HashSet<PeerId>,
     /// Where the connected peers were reached that have been dialed by name.
     resolved_addresses: HashMap<PeerId, Multiaddr>,
+    gate: Option<Gate>,
 }
 
 impl AddressFilter {
-    pub(super) fn new(resolved: ResolvedDials) -> Self {
-        Self { resolved, remote_peers: HashSet::new(), resolved_addresses: HashMap::new() }
+    pub(super) fn new(resolved: ResolvedDials, gate: Option<Gate>) -> Self {
+        Self { resolved, remote_peers: HashSet::new(), resolved_addresses: HashMap::new(), gate }
     }
 
     pub(super) fn on_connected(&mut self, peer: PeerId, address: &Multiaddr) {
@@ -73,6 +79,30 @@ impl AddressFilter {
             }
             _ => {}
         }
+    }
+
+    /// Removes the referrals that the gate refuses. Returns their query if one of them leads to a distant network.
+    pub(super) fn confine_referrals(&self, event: &mut FromHandler) -> Option<QueryId> {
+        let gate = self.gate.as_ref()?;
+        let (FromHandler::FindNodeRes { closer_peers, query_id }
+        | FromHandler::GetRecordRes { closer_peers, query_id, .. }
+        | FromHandler::GetProvidersRes { closer_peers, query_id, .. }) = event
+        else {
+            return None;
+        };
+
+        let mut has_outsider = false;
+        closer_peers.retain_mut(|KadPeer { node_id, multiaddrs, .. }| {
+            // A name may lead anywhere, and a peer on the local network also has an IP address.
+            let judge = |address: &Multiaddr| {
+                transport::canonical_ip(address).map_or(Verdict::Outside, |ip| gate.judge(node_id, ip))
+            };
+            let Some(best) = multiaddrs.iter().map(judge).min() else { return true };
+            has_outsider |= best == Verdict::Outside && !gate.knows(node_id);
+            multiaddrs.retain(|address| judge(address) < Verdict::Away);
+            best < Verdict::Away
+        });
+        has_outsider.then_some(*query_id)
     }
 
     /// Keeps `localhost` on this machine. A peer that drops loopback addresses may not recognize the name.
@@ -120,7 +150,7 @@ mod tests {
             [parse("/ip4/127.0.0.1/tcp/4001"), parse("/dns/LocalHost./tcp/4001"), parse("/ip4/10.0.0.8/tcp/4001")];
         let undialable = [parse("/ip4/0.0.0.0/tcp/4001"), parse("/ip6/fe80::1/udp/4001/quic-v1")];
 
-        let mut filter = AddressFilter::new(ResolvedDials::default());
+        let mut filter = AddressFilter::new(ResolvedDials::default(), None);
         filter.on_connected(remote_peer, &parse("/ip4/198.51.100.9/tcp/4001"));
         filter.on_connected(local_peer, &parse("/ip4/127.0.0.1/tcp/4001"));
 

@@ -44,7 +44,7 @@ pub(in crate::node) struct ConnectedPeer {
     /// Whether the peer has turned out not to support identify.
     pub(super) has_no_identify: bool,
     /// Whether the peer serves this DHT, once it has identified itself.
-    pub(super) is_server: Option<bool>,
+    pub(in crate::node) is_server: Option<bool>,
     /// When the peer stopped serving this DHT, unless it serves it again.
     stopped_serving_at: Option<Instant>,
     /// What the peer has reported through identify, stored for clients that borrow the connection.

@@ -4,7 +4,7 @@
 
 use std::{
     collections::{BTreeSet, HashMap, HashSet},
-    net::{IpAddr, Ipv4Addr, Ipv6Addr, UdpSocket},
+    net::IpAddr,
 };
 
 use libp2p::{core::ConnectedPoint, multiaddr::Protocol, swarm::ConnectionId};
@@ -14,13 +14,13 @@ use super::Peers;
 use crate::{
     dht::{Failure, NodeEvent, PeerId},
     node::{
-        behaviour::MAX_CONNECTIONS_PER_PEER, context::Context, host::open_files, listeners::InterfaceChange,
+        behaviour::MAX_CONNECTIONS_PER_PEER,
+        context::Context,
+        host::{interfaces::source_address_for, open_files},
+        listeners::InterfaceChange,
         log_target, transport,
     },
 };
-
-/// The destination port for route lookups. Its value does not matter, because nothing is sent.
-const DISCARD_PORT: u16 = 9;
 
 /// The open connections over IP.
 #[derive(Default)]
@@ -63,6 +63,10 @@ impl Connections {
         self.0.remove(&id).and_then(|connection| connection.close_reason)
     }
 
+    pub(super) fn of(&self, peer: PeerId) -> Vec<ConnectionId> {
+        self.0.iter().filter(|(_, connection)| connection.peer == peer).map(|(id, _)| *id).collect()
+    }
+
     /// Returns the connections whose local address is unknown or one of `addresses`.
     fn bound_to(&self, addresses: &HashSet<IpAddr>) -> Vec<ConnectionId> {
         self.0
@@ -72,14 +76,6 @@ impl Connections {
             .map(|(id, _)| *id)
             .collect()
     }
-}
-
-/// Asks the operating system which local address it would use to reach `remote`. No packet is sent.
-fn source_address_for(remote: IpAddr) -> Option<IpAddr> {
-    let unspecified = if remote.is_ipv4() { Ipv4Addr::UNSPECIFIED.into() } else { IpAddr::from(Ipv6Addr::UNSPECIFIED) };
-    let socket = UdpSocket::bind((unspecified, 0)).ok()?;
-    socket.connect((remote, DISCARD_PORT)).ok()?;
-    socket.local_addr().ok().map(|address| address.ip())
 }
 
 impl Peers {
@@ -134,7 +130,7 @@ impl Peers {
                 node = %ctx.local_peer_id,
                 peer = %connection.peer,
                 reason = reason.to_string(),
-                "closing a broken connection"
+                "closing a connection"
             );
             connection.close_reason = Some(reason);
             ctx.swarm.close_connection(id);

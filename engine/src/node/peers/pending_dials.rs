@@ -73,6 +73,12 @@ impl PendingDials {
         }
     }
 
+    pub(super) fn fail_connected(&mut self, ctx: &mut Context, peer: PeerId, answer: &CommandReply) {
+        for dial in self.connected.extract_if(.., |dial| dial.peer == peer) {
+            dial.waiter.finish(ctx, answer.clone());
+        }
+    }
+
     pub(super) fn finish_overdue(&mut self, ctx: &mut Context) {
         for dial in self.connected.extract_if(.., |dial| dial.deadline <= Instant::now()) {
             dial.waiter.finish(ctx, dial.answer);

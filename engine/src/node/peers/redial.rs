@@ -12,6 +12,7 @@
 //! | The peer is up, but soon closes again (as idle)  | After four times the previous delay                 |
 //! | A kept peer closes an idle connection            | Immediately                                         |
 //! | A kept peer closes it because it has too many    | As for a peer that soon closes again                |
+//! | Either side keeps the other out of its LAN       | After a minute, or when the links or home change    |
 //! | A peer says goodbye                              | None, unless it is named or a bootstrap peer        |
 //! | A peer is evicted from a small table             | After one second, because the outage may be local   |
 //! | A named peer nearby is down, and no other is up  | At most nine seconds after the last dial began      |
@@ -45,6 +46,7 @@ use crate::{
 
 const MIN_REDIAL_DELAY: Duration = Duration::from_secs(1);
 const MAX_REDIAL_DELAY: Duration = Duration::from_mins(5);
+const REFUSED_REDIAL_DELAY: Duration = Duration::from_mins(1);
 /// The longest time from the start of one dial to the next, for a node that waits for its only peer.
 const MAX_LONE_INTERVAL: Duration = Duration::from_secs(9);
 /// A connection that lasted this long was not closed for being idle.
@@ -98,6 +100,13 @@ impl Redial {
     /// Returns whether a dial is scheduled or running, and the peer has no back-off for closing connections.
     fn is_lost(&self) -> bool {
         self.stage != Stage::Connected && self.quick_disconnects == 0
+    }
+
+    fn on_refused(&mut self, failure: &Failure) {
+        self.stage = Stage::Due(Instant::now() + REFUSED_REDIAL_DELAY);
+        // The peer is up, so it does not count as lost.
+        self.quick_disconnects = self.quick_disconnects.max(1);
+        self.reported_failure = Some(failure.clone());
     }
 
     fn on_connected(&mut self, peer: PeerId) {
@@ -234,6 +243,14 @@ impl Redials {
             self.entries.remove(target);
         }
         self.make_room();
+    }
+
+    /// Schedules the next dial after a connection on which one side has refused the other.
+    pub(super) fn on_refused(&mut self, peer: PeerId, failure: &Failure) {
+        self.forget(peer);
+        for redial in self.entries.values_mut().filter(|redial| redial.last_peer == Some(peer)) {
+            redial.on_refused(failure);
+        }
     }
 
     /// Marks all targets that lead to `peer` as connected.
@@ -521,6 +538,9 @@ impl Peers {
             match &target {
                 Target::Bootstrap(address) => self.on_bootstrap_failed(ctx, &target, address, failure),
                 Target::Peer(_) | Target::Announced(_) => self.redials.on_dial_failed(&target),
+            }
+            if let Some(redial) = self.redials.entries.get_mut(&target).filter(|_| failure.is_confinement()) {
+                redial.on_refused(failure);
             }
             return;
         }

@@ -101,6 +101,10 @@ impl Peers {
         });
         let wanted = if is_online { MAX_K } else { MAX_PEERS };
         peers.extend(earlier.take(wanted.saturating_sub(peers.len())).cloned());
+        // The next run admits its saved peers anywhere, so they must be those of its home.
+        if let Some(gate) = ctx.gate.as_ref().filter(|gate| gate.home().is_some()) {
+            peers.retain(|saved| gate.knows(&saved.peer));
+        }
         peers.truncate(MAX_PEERS);
 
         self.remembered.unreachable.retain(|peer| !in_table.contains(peer));

@@ -34,7 +34,7 @@ use crate::{
         link::PathEnd,
         peers::IdentifyInfo,
         timing::lenient_timeout,
-        transport::{self, CircuitError, Connection, DialLog, ResolvedDials, SharedTransport, Transport},
+        transport::{self, CircuitError, Connection, DialLog, Refusal, ResolvedDials, SharedTransport, Transport},
         wire::{self, Request, Response},
     },
 };
@@ -131,6 +131,12 @@ impl Client {
         timeout: Duration,
         log: &DialLog,
     ) -> Result<Self, Failure> {
+        if let Some(peer) = target.peer
+            && config.lender.is_away_with(peer).await
+            && let Some(client) = Self::borrow(config, peer).await
+        {
+            return Ok(client);
+        }
         for attempt in 0..2 {
             if attempt > 0 {
                 sleep(RETRY_DELAY).await;
@@ -217,7 +223,16 @@ impl Client {
 
     /// Sends a request and waits up to [`RESPONSE_TIMEOUT`] for the response.
     pub(in crate::node) async fn send_request(&mut self, kind: RpcKind, key: Key) -> Result<Response, Failure> {
-        lenient_timeout(RESPONSE_TIMEOUT, self.exchange(Request { kind, key })).await.unwrap_or(Err(Failure::TimedOut))
+        let result = lenient_timeout(RESPONSE_TIMEOUT, self.exchange(Request { kind, key })).await;
+        if result == Some(Err(Failure::NoProtocol)) {
+            let _ = timeout(IDENTIFY_TIMEOUT, self.wait_for_identify()).await;
+        }
+        result.unwrap_or(Err(Failure::TimedOut)).map_err(|failure| self.refusal().unwrap_or(failure))
+    }
+
+    /// Returns why the peer has refused this client, if its identify says so.
+    fn refusal(&self) -> Option<Failure> {
+        Refusal::find_in(&self.identify_info.as_ref()?.protocols)
     }
 
     async fn exchange(&mut self, request: Request) -> Result<Response, Failure> {
@@ -273,9 +288,9 @@ impl Client {
         let _ = timeout_at(started_at + IDENTIFY_TIMEOUT, self.wait_for_identify()).await;
         LatencySamples {
             identify_time: self.identified_at.map(|time| time - started_at),
-            identified: self.identify_info.clone(),
+            identified: self.identify_info.clone().filter(|_| self.refusal().is_none()),
             round_trips,
-            failure,
+            failure: self.refusal().or(failure),
         }
     }
 
@@ -361,6 +376,7 @@ impl ClientConfig {
                 &self.security,
                 ResolvedDials::default(),
                 self.byte_counter.as_ref(),
+                None,
             )
             .map(SharedTransport::from)
             .map_err(|error| reason::from_error_chain(&error))

@@ -10,7 +10,9 @@ use crate::{
     node::{
         context::Context,
         exchanges::ExchangeId,
+        home::Verdict,
         peers::{IdentifyInfo, Peers},
+        transport,
         wire::{self, Request, Response},
     },
 };
@@ -21,6 +23,7 @@ pub(super) struct ConnectionInfo {
     pub(super) direction: Direction,
     pub(super) identified: Option<IdentifyInfo>,
     pub(super) round_trip: Option<Duration>,
+    is_away: bool,
 }
 
 type ResponseSender = oneshot::Sender<Result<Response, Failure>>;
@@ -64,6 +67,8 @@ impl Loans {
     pub(super) fn on_request(&mut self, ctx: &mut Context, peers: &Peers, LoanRequest { peer, kind }: LoanRequest) {
         let Some(connected) = peers.connected().get(&peer) else { return };
         let round_trip = ctx.kademlia().round_trip(&peer);
+        let gate = ctx.gate.as_ref().zip(transport::canonical_ip(&connected.address));
+        let is_away = gate.is_some_and(|(gate, ip)| gate.judge_stranger(ip) == Verdict::Away);
         let Some(behaviour) = ctx.swarm.behaviour_mut().lent.as_mut() else { return };
 
         match kind {
@@ -74,6 +79,7 @@ impl Loans {
                     direction: connected.direction,
                     identified: connected.identified.clone(),
                     round_trip,
+                    is_away,
                 });
             }
             LoanKind::Send(request, reply_tx) => {
@@ -109,6 +115,11 @@ impl Lender {
         let (reply_tx, reply_rx) = oneshot::channel();
         self.0.send(LoanRequest { peer, kind: LoanKind::Connection(reply_tx) }).ok()?;
         reply_rx.await.ok()
+    }
+
+    /// Returns whether the node and a connected peer have left their home together. The peer refuses a temporary ID then.
+    pub(super) async fn is_away_with(&self, peer: PeerId) -> bool {
+        self.connection_info(peer).await.is_some_and(|connection| connection.is_away)
     }
 
     pub(super) async fn send_request(&self, peer: PeerId, request: Request) -> Result<Response, Failure> {

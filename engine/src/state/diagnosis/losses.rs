@@ -54,6 +54,9 @@ impl State {
             self.notices.add(NoticeKind::Problem(diagnosis.to_string()), now);
         }
 
+        if matches!(failure, Failure::PeerAway | Failure::PeerLocalOnly) {
+            self.report_refusal(now);
+        }
         if is_lost {
             self.requests.activity.current_mut(now).peers_lost += 1;
             if self.reports_losses() {

@@ -19,7 +19,7 @@ mod values;
 use std::fmt::Write as _;
 
 use crate::{
-    dht::{Key, Kind, SignedValue, describe_record_value, hex},
+    dht::{Failure, Key, Kind, SignedValue, describe_record_value, hex},
     event::{CommandReply, Event, ReplyDetail, Verdict, verdict::OutcomeCode},
     format::{Message, confusable, format_peer_count, pluralize, sanitize_input},
     state::{Query, State, records::unsent::describe_deferral},
@@ -43,6 +43,14 @@ impl State {
         if let Some(ReplyDetail::NoPeers(command)) = answer.detail {
             let answer = CommandReply::no_peers(command, self.explain_no_peers().as_deref());
             return Event::CommandFinished { command_id, answer };
+        }
+
+        // The node knows only the reason, and not the remedy. A direct request has its own opening clause.
+        if answer.failure == Some(Failure::PeerAway)
+            && answer.detail.is_none()
+            && let Some(explanation) = self.explain_refusal()
+        {
+            answer.text = format!("could not connect: {explanation}").into();
         }
 
         match (&answer.detail, self.crawls.latest_finished()) {
@@ -195,8 +203,10 @@ fn observed_verdict(query: &Query, state: &State) -> Verdict {
         Kind::Bootstrap => bootstrap_verdict(query, state),
     };
     let is_not_found = verdict.code == OutcomeCode::NotFound;
+    let confinement = state.explain_confined_query(query).filter(|_| !verdict.is_ok());
     let text = &mut verdict.text;
 
+    append_sentence(text, confinement);
     append_sentence(text, causes::describe_slow_peers(query, state));
     if let Some(liars) = truth::describe_liars(query, state) {
         text.push_str(&liars);

@@ -13,8 +13,8 @@ use super::{
 };
 use crate::{
     dht::{
-        Cause, Digest, Failure, Key, Kind, Outcome, PeerId, Phase, QueryCall, QueryId, QueryReturn, RegionPutSummary,
-        Rpc, RpcKind, SizeEstimate, Timestamp, format_if_shortened,
+        Cause, Digest, Failure, Key, Kind, Multiaddr, Outcome, PeerId, Phase, QueryCall, QueryId, QueryReturn,
+        RegionPutSummary, Rpc, RpcKind, SizeEstimate, Timestamp, format_if_shortened,
         id_space::IdSpace,
         name,
         newest::{self, Choice, ChosenValue, ValueCopy},
@@ -136,6 +136,8 @@ pub struct Query {
     pub is_cut_off: bool,
     /// The mistake of a tapped program that made the query fail, as it was known when the query ended.
     pub program_fault: Option<ProgramFault>,
+    /// The address of a peer whose referrals were dropped, because they lead outside the local network.
+    pub way_outside: Option<Multiaddr>,
     /// The distinct values found, each with its holders. A holder of `None` is the local store.
     pub values: Vec<FoundValue>,
     /// The publishers of the values, by holder. Demo nodes, other programs and old recordings do not report them.
@@ -216,6 +218,7 @@ impl Query {
             unchecked: Vec::new(),
             is_cut_off: false,
             program_fault: None,
+            way_outside: None,
             values: Vec::new(),
             origins: HashMap::new(),
             chosen: None,

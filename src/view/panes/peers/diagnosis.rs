@@ -12,12 +12,14 @@ use kadscope_engine::{
     format::uppercase_first,
 };
 
-/// Explains any detected problem that prevents connections with peers: a firewall, blocked mDNS, or a node that listens
-/// only on loopback.
+/// Explains any detected problem that prevents connections with peers: a firewall, another home network, blocked mDNS,
+/// or a node that listens only on loopback.
 pub(super) fn diagnose(scene: &Scene) -> Option<Prose> {
     let state = scene.state;
     let diagnosis = if let Some(firewall) = state.firewall_diagnosis() {
         Prose::plain(&firewall.to_string())
+    } else if let Some(reason) = state.explain_confinement() {
+        Prose::trusted(&uppercase_first(&reason))
     } else if let Some(hint) = state.explain_own_loopback() {
         Prose::plain(&hint)
     } else if let Some(hint) = state.explain_blocked_mdns() {
@@ -47,6 +49,8 @@ pub(super) fn why_empty(scene: &Scene) -> Prose {
         Prose::new("This node knows no peers yet. Use `bootstrap` or `dial` to find peers.")
     } else if has_no_interface {
         Prose::new("No network interface is up. Connect to a network, or run `kadscope demo`.")
+    } else if let Some(reason) = state.explain_confinement() {
+        Prose::trusted(&format!("{}.", uppercase_first(&reason)))
     } else if let Some(hint) = state.explain_ipv6_only() {
         Prose::new("No peers found. ").markup(hint).text(".")
     } else if let Some(hint) = state.explain_own_loopback() {

@@ -127,6 +127,43 @@ fn directory_refuses_a_peer_of_another_network() {
 }
 
 #[test]
+fn directory_that_was_only_called_refuses_other_peers_but_not_its_last_ones() {
+    let Some(lan) = create_lan(3) else { return };
+    let _test = start_server(&lan, 4002);
+    let directory = Directory::new(&lan);
+    let seed = "--listen /ip4/0.0.0.0/tcp/4001 --peer 10.99.0.1:4001 --ready 0";
+    let path = directory.dir.path().to_string_lossy();
+    let node = Laptop::start(&lan, 1, &[seed.split(' ').collect(), vec!["--data", &path]].concat());
+    node.wait_for("listening");
+    let _member = Laptop::start(&lan, 2, &["--peer", "10.99.0.1:4001"]);
+    node.wait_for_line(r#""change":"inserted""#);
+    assert_eq!(node.process.finish(), Some(0));
+
+    directory.assert_refuses("--peer 10.99.0.3:4002", "has joined its network through");
+    assert_contains(&directory.run("--ready 0", &["id"]), "ok: ");
+    assert_contains(&directory.run(seed, &["id"]), "ok: ");
+
+    // An earlier release has not recorded its last start.
+    fs::remove_file(directory.dir.path().join(format!("named-{NAMED_HASH}.jsonl"))).expect("the file exists");
+    assert_contains(&directory.run(seed, &["id"]), "ok: ");
+    directory.assert_refuses("--peer 10.99.0.3:4002", "has joined its network through");
+}
+
+#[test]
+fn directory_refuses_the_bootstrap_peers_of_another_network() {
+    let Some(lan) = create_lan(3) else { return };
+    let _servers = [4001, 4002].map(|port| {
+        let listen = format!("/ip4/0.0.0.0/tcp/{port}");
+        let server = Laptop::start(&lan, 3, &["--network", "ipfs-lan", "--no-mdns", "--listen", &listen]);
+        server.wait_for("listening");
+        server
+    });
+    let directory = Directory::new(&lan);
+    assert_contains(&directory.run("--network ipfs-lan --bootstrap 10.99.0.3:4001", &["closest a"]), "1 found");
+    directory.assert_refuses("--network ipfs-lan --bootstrap 10.99.0.3:4002", "through 10.99.0.3:4001");
+}
+
+#[test]
 fn move_can_be_repeated_after_a_kill_at_any_step() {
     let Some(lan) = create_lan(3).filter(|_| has_tool("strace")) else { return };
     let mut neighbor = start_stranger(&lan, 2);

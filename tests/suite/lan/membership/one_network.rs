@@ -17,7 +17,7 @@ use crate::{
 const REFUSAL: &str = "is outside the local network";
 
 /// Runs a script on a host, and returns whether it succeeded, and its output.
-fn run_script(lan: &Lan, host: usize, options: &[&str], commands: &[&str]) -> (bool, String) {
+pub(super) fn run_script(lan: &Lan, host: usize, options: &[&str], commands: &[&str]) -> (bool, String) {
     let output = lan.kadscope_command(host).arg("run").args(options).args(command_args(commands)).run_to_end();
     let output = output.expect("failed to run kadscope");
     (output.status.success(), combined_output(&output))

@@ -184,6 +184,11 @@ fn miscellaneous_events() -> Vec<Event> {
     events.push(Event::RemoteTable(Arc::new(RemoteTable { used_open_connection: true, ..table })));
     events.push(Event::IpfsNode { peer: peer(1), is_excluded: true });
     events.push(Event::MdnsOff { reason: crate::event::MdnsOffReason::NamedPeers });
+    events.push(Event::Away { is_away: true });
+    events.push(Event::ReferralsDropped {
+        query: QUERY_ID,
+        address: "/ip4/10.0.0.1/tcp/4001".parse().expect("a multiaddr"),
+    });
     events.push(Event::Traffic(Traffic { bytes_in: 1_200_000, bytes_out: 800 }));
     let notices = history().notices.into_iter().map(|notice| EarlierNotice { turnover: true, ..notice }).collect();
     events.push(Event::History(History { notices, ..history() }.into()));

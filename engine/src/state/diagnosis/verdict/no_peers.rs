@@ -50,6 +50,9 @@ fn find_cause_of_empty_table(state: &State) -> String {
             "No peers to query".to_owned()
         };
     }
+    if let Some(reason) = state.explain_confinement() {
+        return format!("No peers to query: {reason}");
+    }
     if let Some(diagnosis) = state.firewall_diagnosis() {
         return format!("No peers to query: {diagnosis}");
     }

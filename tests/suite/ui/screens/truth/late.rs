@@ -57,6 +57,7 @@ fn compare_with_recording(member: &Member) -> Comparison {
         remote_tables,
         mdns,
         mdns_off_reason,
+        is_away,
         paused,
         requests,
         records,
@@ -99,6 +100,7 @@ fn compare_with_recording(member: &Member) -> Comparison {
     compare("the traffic", &traffic.map(|report| report.totals), &live.traffic.map(|report| report.totals))?;
     compare("the swarm key", swarm_key_fingerprint, &live.swarm_key_fingerprint)?;
     compare("why mDNS is off", mdns_off_reason, &live.mdns_off_reason)?;
+    compare("whether the node is away", is_away, &live.is_away)?;
     compare("the name", name, &live.name)?;
     compare("the quorum", quorum, &live.quorum)?;
     compare("the pause", paused, &live.paused)?;

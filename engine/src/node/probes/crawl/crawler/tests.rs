@@ -104,6 +104,7 @@ fn counting_client_config(token: &Arc<()>, max_open: Arc<AtomicUsize>) -> Client
         &transport::Security::default(),
         transport::ResolvedDials::default(),
         None,
+        None,
     )
     .expect("failed to build the transport");
     let counting = Transport::map(inner, move |(peer, connection), _| {

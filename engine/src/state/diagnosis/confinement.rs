@@ -1,0 +1,65 @@
+//! Explains why this node and a peer stay apart, if one of them is confined to its local network.
+
+use crate::{
+    dht::{AddressScope, Failure, Mode, Multiaddr, Timestamp, name::format_short_address},
+    format::uppercase_first,
+    state::{Peer, Query, State, notices::NoticeKind},
+};
+
+const AWAY: &str = "this node is away from its home network, and admits only the peers that it knows. To give its \
+     values to this network, `dial` a peer here";
+
+impl State {
+    /// Explains that this node is away from its home, or else that a peer has refused it.
+    pub fn explain_confinement(&self) -> Option<String> {
+        if self.is_away { Some(AWAY.to_owned()) } else { self.explain_refusal() }
+    }
+
+    /// Explains the latest refusal by a peer that has not admitted this node since.
+    pub(super) fn explain_refusal(&self) -> Option<String> {
+        let has_refused = |peer: &&Peer| matches!(peer.last_failure, Some(Failure::PeerAway | Failure::PeerLocalOnly));
+        let peer = self.peers.filter_candidates().filter(has_refused).max_by_key(|peer| peer.failed_at)?;
+        if peer.last_failure == Some(Failure::PeerLocalOnly) {
+            return Some(Failure::PeerLocalOnly.to_string());
+        }
+
+        let reason = "belongs to another network, and admits only the peers that it knows";
+        if peer.inbound_address.as_ref().or(peer.addresses.first()).is_some_and(|address| self.is_own_host(address)) {
+            return Some(format!(
+                "a node on this machine {reason}. Use that node itself; `kadscope attach SOCKET` reaches a service"
+            ));
+        }
+        // A client is usually a script, which ends before anyone can dial it.
+        let advice = match self.outward_listen_address().filter(|_| self.session.mode == Mode::Server) {
+            Some(address) => format!("Its user can admit this node with `dial {}`", format_short_address(address)),
+            None => "Start a plain `kadscope` here, which its user can admit with `dial`".to_owned(),
+        };
+        Some(format!("a peer nearby {reason}. {advice}"))
+    }
+
+    fn is_own_host(&self, address: &Multiaddr) -> bool {
+        AddressScope::from_address(address) == Some(AddressScope::Machine)
+            || self.listen_addresses.iter().any(|own| own.iter().next() == address.iter().next())
+    }
+
+    /// Adds a notice about a refusal, unless the log has it already, or the result of a `dial` is about to say it.
+    pub(super) fn report_refusal(&mut self, now: Timestamp) {
+        let Some(kind) = self.explain_refusal().map(NoticeKind::Problem) else { return };
+        if !self.notices.is_dialing() && !self.notices.newest_first().any(|notice| notice.kind == kind) {
+            self.notices.add(kind, now);
+        }
+    }
+
+    /// Says which peers a query that has failed was kept from asking.
+    pub(super) fn explain_confined_query(&self, query: &Query) -> Option<String> {
+        if let Some(address) = &query.way_outside {
+            return Some(format!(
+                "Referrals to peers outside the local network were dropped. To join their network, start kadscope with \
+                 --peer {}",
+                format_short_address(address)
+            ));
+        }
+        // Without any request, the result has this as its cause.
+        (self.is_away && query.requests > 0 && query.responses == 0).then(|| uppercase_first(AWAY))
+    }
+}

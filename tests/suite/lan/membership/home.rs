@@ -1,0 +1,209 @@
+//! By default, a node talks only to this machine and to one local network, and both sides of a refusal learn why.
+
+use std::fs;
+
+use tempfile::TempDir;
+
+use super::one_network::{run_script, start_stranger};
+use crate::{
+    common::{
+        assertions::{assert_contains, assert_not_contains},
+        temp_dir,
+    },
+    lan::{Laptop, create_lan, net::Lan, start_tui},
+};
+
+const PORT: [&str; 2] = ["--listen", "/ip4/0.0.0.0/tcp/4001"];
+const LOCAL_ONLY: &str = "the peer may serve only its own network, unless it is started with --no-mdns";
+const OFFICE_ROUTER: &str = "02:00:00:00:00:0a";
+const CAFE_ROUTER: &str = "02:00:00:00:00:0b";
+
+/// Gives a host a gateway with this MAC address. To the host, another one means another network.
+fn set_router(lan: &Lan, host: usize, mac: &str) {
+    lan.run_ip(host, &["neigh", "replace", "10.99.0.254", "lladdr", mac, "dev", "lan"]);
+    lan.run_ip(host, &["route", "replace", "default", "via", "10.99.0.254"]);
+}
+
+/// Returns a network in which the first two hosts are neighbors, and the third is in another subnet.
+fn lan_with_outsider() -> Option<Lan> {
+    let lan = Lan::new(&["10.99.0.1/24", "10.99.0.2/24", "10.98.0.3/24"].map(String::from))?;
+    for (host, subnet) in [(1, "10.98.0.0/24"), (2, "10.98.0.0/24"), (3, "10.99.0.0/24")] {
+        lan.run_ip(host, &["route", "add", subnet, "dev", "lan"]);
+    }
+    Some(lan)
+}
+
+/// Returns a data directory of the first host that has met the second, and has the value `secret`.
+fn directory_with_home(lan: &Lan) -> (TempDir, String) {
+    let dir = temp_dir();
+    let path = dir.path().display().to_string();
+    let _mate = start_stranger(lan, 2);
+    let (is_ok, output) = run_script(lan, 1, &["--data", &path], &["put secret apple"]);
+    assert!(is_ok, "{output}");
+    (dir, path)
+}
+
+fn wait_for_warning(node: &Laptop, code: &str) -> String {
+    let notice = node.wait_for_line(&format!(r#""code":"{code}""#));
+    notice["text"].as_str().expect("a notice has a text").to_owned()
+}
+
+#[test]
+fn caller_from_another_subnet_is_refused_and_both_sides_learn_why() {
+    let Some(lan) = lan_with_outsider() else { return };
+    let quic = "/ip4/10.99.0.1/udp/4001/quic-v1";
+    let mut node = Laptop::start(&lan, 1, &[&PORT[..], &["--listen", quic]].concat());
+    node.wait_for_all(&["/ip4/10.99.0.1/tcp/4001", quic]);
+    node.run("put secret apple");
+
+    let mut outsider = Laptop::start(&lan, 3, &["--no-mdns"]);
+    for address in ["10.99.0.1:4001", quic] {
+        assert_eq!(outsider.run(&format!("dial {address}")), format!("could not connect: {LOCAL_ONLY}"));
+        outsider.expect(&format!("ask {address} secret"), LOCAL_ONLY);
+        outsider.expect(&format!("ping {address}"), LOCAL_ONLY);
+    }
+    let (is_ok, output) = run_script(&lan, 3, &["--no-mdns", "--peer", "10.99.0.1:4001"], &["get secret"]);
+    assert!(!is_ok, "{output}");
+    assert_contains(&output, &format!("No peers to query: {LOCAL_ONLY}"));
+
+    let log = node.run("log");
+    assert_eq!(log.matches("refused a connection from 10.98.0.3").count(), 1, "{log}");
+    assert_contains(&log, "restart with --no-mdns");
+    assert_not_contains(&log, "--move-data");
+}
+
+#[test]
+fn referrals_to_another_subnet_are_dropped_with_advice_that_works() {
+    let Some(lan) = lan_with_outsider() else { return };
+    let distant = Laptop::start(&lan, 3, &[&PORT[..], &["--no-mdns"]].concat());
+    distant.wait_for("listening");
+    let neighbor = Laptop::start(&lan, 2, &[&PORT[..], &["--mdns", "--peer", "10.98.0.3:4001"]].concat());
+    neighbor.wait_for("identified");
+    let mut node = Laptop::start(&lan, 1, &[]);
+    node.wait_for("identified");
+
+    node.expect("put secret apple", "acknowledged by 1 of 1 peer");
+    node.expect("get color", "were dropped. To join their network, start kadscope with --peer 10.99.0.2:4001");
+    node.expect("dial 10.98.0.3:4001", "is outside the local network");
+    node.expect("ping 10.98.0.3:4001", "round trip");
+    drop(node);
+    assert_contains(&run_script(&lan, 1, &["--peer", "10.99.0.2:4001"], &["closest color"]).1, "2 found");
+}
+
+#[test]
+fn node_elsewhere_admits_only_its_group_until_a_dial_moves_it() {
+    let Some(lan) = create_lan(3) else { return };
+    for host in [1, 2] {
+        set_router(&lan, host, OFFICE_ROUTER);
+    }
+    let mut node = Laptop::start(&lan, 1, &PORT);
+    let mate = start_stranger(&lan, 2);
+    node.wait_for("identified");
+    mate.wait_for("identified");
+    node.expect("put secret apple", "1 of 1 peer");
+
+    for host in [1, 2] {
+        set_router(&lan, host, CAFE_ROUTER);
+    }
+    assert_contains(&wait_for_warning(&node, "other_local_network"), "keeps its 1 value and admits only");
+    mate.wait_for_line(r#""away":true"#);
+
+    let mut stranger = Laptop::start(&lan, 3, &PORT);
+    stranger.wait_for_line(r#""event":"dial_failed""#);
+    let advice = "Its user can admit this node with `dial 10.99.0.3:4001`";
+    stranger.expect("dial 10.99.0.1:4001", advice);
+    stranger.expect("get secret", "not found");
+    node.expect("put color red", "1 of 1 peer");
+    node.expect("copies color", "held by 1 of the 1 closest");
+
+    let (is_ok, output) = run_script(&lan, 1, &["--no-mdns", "--peer", "127.0.0.1:4001"], &["get secret"]);
+    assert!(!is_ok, "{output}");
+    assert_contains(&output, "a node on this machine belongs to another network");
+    assert_contains(&output, "`kadscope attach SOCKET`");
+    assert_eq!(node.run("log").matches("is another network than").count(), 1);
+
+    node.expect("dial 10.99.0.3:4001", "connected to");
+    node.wait_for_line(r#""away":false"#);
+    stranger.wait_for("record_stored");
+}
+
+#[test]
+fn directory_keeps_its_home_until_it_is_moved() {
+    let Some(lan) = create_lan(2) else { return };
+    set_router(&lan, 1, OFFICE_ROUTER);
+    let (dir, path) = directory_with_home(&lan);
+    for file in fs::read_dir(&dir).expect("the directory exists").flatten() {
+        let contents = fs::read(file.path()).expect("the file is readable");
+        assert_not_contains(&String::from_utf8_lossy(&contents), OFFICE_ROUTER);
+    }
+
+    set_router(&lan, 1, CAFE_ROUTER);
+    let mut stranger = start_stranger(&lan, 2);
+    let explorer = start_tui(&lan, 1, &["--data", &path]);
+    explorer.wait_for(" away from home ");
+    stranger.wait_for_line(r#""failure":"peer_away""#);
+    assert_not_contains(&stranger.run("records"), "apple");
+    explorer.quit();
+
+    let moved = Laptop::start(&lan, 1, &["--data", &path, "--move-data"]);
+    stranger.wait_for("record_stored");
+    assert_eq!(moved.process.finish(), Some(0));
+    drop(stranger);
+    let _newcomer = start_stranger(&lan, 2);
+    assert_contains(&run_script(&lan, 1, &["--data", &path], &["put color red"]).1, "1 of 1 peer");
+}
+
+#[test]
+fn directory_with_a_home_serves_outsiders_only_after_a_move() {
+    let Some(lan) = lan_with_outsider() else { return };
+    let (_dir, path) = directory_with_home(&lan);
+    let start = |options: &[&str]| Laptop::start(&lan, 1, &[&PORT[..], &["--data", &path], options].concat());
+    let read = || run_script(&lan, 3, &["--no-mdns", "--peer", "10.99.0.1:4001"], &["get secret"]).1;
+
+    for options in [&["--no-mdns"][..], &["--external", "10.99.0.1:4001"]] {
+        let node = start(options);
+        assert_contains(&wait_for_warning(&node, "data_confined"), "add --move-data once");
+        node.wait_for_line(r#""listening","address":"/ip4/10.99.0.1/"#);
+        assert_contains(&read(), LOCAL_ONLY);
+        assert_contains(&wait_for_warning(&node, "outside_caller"), "--no-mdns --move-data");
+        node.process.finish();
+    }
+
+    let node = start(&["--no-mdns", "--move-data"]);
+    assert_contains(&wait_for_warning(&node, "data_moved_with_port"), "another port");
+    node.process.finish();
+    let node = start(&["--no-mdns"]);
+    node.wait_for_line("/ip4/10.99.0.1/tcp/4001");
+    assert_contains(&read(), "get secret: apple");
+}
+
+#[test]
+fn terminals_of_one_machine_share_their_home() {
+    let Some(lan) = create_lan(2) else { return };
+    set_router(&lan, 1, OFFICE_ROUTER);
+    let (_dir, path) = directory_with_home(&lan);
+    let mut first = Laptop::start(&lan, 1, &["--data", &path]);
+    let second = Laptop::start(&lan, 1, &[]);
+    assert_not_contains(&second.wait_for("identified").to_string(), "/kadscope/home");
+    second.wait_for("record_stored");
+
+    // The second terminal has never met another machine.
+    set_router(&lan, 1, CAFE_ROUTER);
+    second.wait_for_line(r#""away":true"#);
+
+    let stranger = Laptop::start(&lan, 2, &PORT);
+    stranger.wait_for_line("/ip4/10.99.0.2/tcp/4001");
+    first.expect("dial 10.99.0.2:4001", "connected to");
+    assert_contains(&wait_for_warning(&second, "home_moved"), "10.99.0.0/24");
+}
+
+#[test]
+fn named_network_still_spans_private_subnets() {
+    let Some(lan) = lan_with_outsider() else { return };
+    let network = ["--network", "ipfs-lan"];
+    let server = Laptop::start(&lan, 3, &[&PORT[..], &network].concat());
+    server.wait_for_line("/ip4/10.98.0.3/tcp/4001");
+    let mut node = Laptop::start(&lan, 1, &network);
+    node.expect("dial 10.98.0.3:4001", "connected to");
+    node.expect("dial 5.1.0.2:4001", "is outside the local network");
+}
