@@ -19,8 +19,8 @@ use libp2p::{
 };
 
 use super::{
-    Config, home::Gate, host::open_files, kademlia::Kademlia, message_size::MAX_RESPONSE_SIZE, store::Store,
-    transport::ResolvedDials, upkeep::PeerKind, version_protocol, wire,
+    Config, host::open_files, kademlia::Kademlia, message_size::MAX_RESPONSE_SIZE, store::Store, transport::Hooks,
+    upkeep::PeerKind, version_protocol, wire,
 };
 use crate::{
     command::ModeChoice,
@@ -68,7 +68,7 @@ pub(super) struct Behaviour {
 }
 
 impl Behaviour {
-    pub(super) fn new(config: &Config, resolved: ResolvedDials, gate: Option<Gate>) -> io::Result<Self> {
+    pub(super) fn new(config: &Config, hooks: Hooks) -> io::Result<Self> {
         let me = config.identity.public().to_peer_id();
         let mdns_config = mdns::Config { query_interval: draw_mdns_query_interval(), ..mdns::Config::default() };
         let mdns = config.mdns.is_on().then(|| mdns::tokio::Behaviour::new(mdns_config, me)).transpose()?;
@@ -80,8 +80,8 @@ impl Behaviour {
             .with_cache_size(0);
         Ok(Self {
             limits: build_connection_limits(config).into(),
-            home_label: gate.is_some().then(HomeLabel::default).into(),
-            kad: Kademlia::new(me, build_kad(config)?, config, resolved, gate),
+            home_label: hooks.gate.is_some().then(HomeLabel::default).into(),
+            kad: Kademlia::new(me, build_kad(config)?, config, hooks),
             identify: Boxed(identify::Behaviour::new(identify)),
             ping: Boxed(ping::Behaviour::new(ping::Config::new())),
             keep_alive: build_keep_alive(config).into(),

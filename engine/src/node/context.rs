@@ -6,8 +6,17 @@ use libp2p::{Swarm, kad};
 use tracing::debug;
 
 use super::{
-    CommandSignal, Config, Error, Observer, behaviour::Behaviour, exchanges::ExchangeId, home::Gate, host::interfaces,
-    kademlia::Kademlia, log_target, statistics::Statistic, store::Store, transport, version_protocol,
+    CommandSignal, Config, Error, Observer,
+    behaviour::Behaviour,
+    exchanges::ExchangeId,
+    home::Gate,
+    host::interfaces,
+    kademlia::Kademlia,
+    log_target,
+    statistics::Statistic,
+    store::Store,
+    transport::{self, Guesses, Hooks},
+    version_protocol,
 };
 use crate::{
     dht::{Failure, Mode, NodeEvent, PeerId, Way},
@@ -46,21 +55,24 @@ impl Context {
     /// Builds the swarm. It does not listen yet.
     pub(super) fn new(config: Config, observer: Option<Box<dyn Observer>>) -> Result<Self, Error> {
         let local_peer_id = config.identity.public().to_peer_id();
-        let resolved = transport::ResolvedDials::default();
         let byte_counter = (!config.policy.is_simulated).then(transport::ByteCounter::default);
         let gate = config.is_confined().then(|| Gate::new(config.home));
-        let transport = transport::build(
+        let guesses = config.policy.extends_kad.then(|| Guesses::new(&config.protocol));
+        let hooks = Hooks { gate: gate.clone(), guesses, ..Hooks::default() };
+        let mut transport = transport::build(
             &config.identity,
             &config.listen,
             config.link.as_ref(),
             &config.security,
-            resolved.clone(),
             byte_counter.as_ref(),
-            gate.clone(),
+            hooks.clone(),
         )?;
+        if config.policy.extends_kad {
+            transport = transport::allow_pipelining(transport);
+        }
         let swarm_config =
             libp2p::swarm::Config::with_tokio_executor().with_idle_connection_timeout(config.policy.idle_timeout);
-        let behaviour = Behaviour::new(&config, resolved, gate.clone())?;
+        let behaviour = Behaviour::new(&config, hooks)?;
         let mut swarm = Swarm::new(transport, behaviour, local_peer_id, swarm_config);
         let mode = kadscope_tap::convert_mode(swarm.behaviour_mut().kad.kad_mut().mode());
         Ok(Self { config, local_peer_id, swarm, byte_counter, gate, observer, mode })

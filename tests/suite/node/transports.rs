@@ -3,4 +3,5 @@
 mod handshakes;
 mod reachability;
 pub(super) mod relays;
+mod round_trips;
 mod websocket;

@@ -1,4 +1,4 @@
-//! Wraps kad's connection handler to correct five problems.
+//! Wraps kad's connection handler to correct six problems.
 //!
 //! - kad has a single size limit for everything that it reads. Responses may be large, but with the same limit a
 //!   stranger could leave many large requests unfinished, so requests get a limit of their own.
@@ -10,6 +10,7 @@
 //! - kad reports nothing about an announcement, so `announcer` sends those instead, within kad's limit on streams.
 //! - kad inserts every peer that it has dialed, and queries every peer that it is referred to. `admission` makes both
 //!   wait for the node's verdict.
+//! - kad spends a round trip on opening each stream. A request to a known server is pipelined instead.
 
 mod admission;
 mod announcer;
@@ -34,12 +35,15 @@ use libp2p::{
     swarm::{
         ConnectionHandler, ConnectionHandlerEvent, StreamUpgradeError, SubstreamProtocol,
         derive_prelude::Either,
-        handler::{ConnectionEvent, DialUpgradeError, FullyNegotiatedOutbound},
+        handler::{ConnectionEvent, DialUpgradeError, FullyNegotiatedOutbound, ProtocolsChange},
     },
 };
 use tokio::time::{Sleep, sleep};
 
-use crate::node::{message_size::MAX_REQUEST_SIZE, wire};
+use crate::node::{
+    message_size::{MAX_REQUEST_SIZE, MAX_RESPONSE_SIZE},
+    transport, wire,
+};
 use admission::Admission;
 use announcer::{Announcement, Announcer};
 
@@ -81,10 +85,13 @@ pub(in crate::node) struct Handler {
     admission: Admission,
     /// The event on which kad inserts the peer, until the peer is admitted.
     confirmation: Option<Box<FromHandler>>,
+    may_pipeline: bool,
+    /// Whether the peer has listed the protocol or responded, and no request has failed since.
+    is_known_server: bool,
 }
 
 impl Handler {
-    pub(super) fn new(inner: KadHandler, config: AnnouncerConfig, awaits_verdict: bool) -> Self {
+    pub(super) fn new(inner: KadHandler, config: AnnouncerConfig, awaits_verdict: bool, may_pipeline: bool) -> Self {
         Self {
             inner,
             decision_timeout: None,
@@ -93,6 +100,8 @@ impl Handler {
             announcer: Announcer::new(config),
             admission: if awaits_verdict { Admission::pending() } else { Admission::Decided(Verdict::Admitted) },
             confirmation: None,
+            may_pipeline,
+            is_known_server: false,
         }
     }
 
@@ -100,10 +109,30 @@ impl Handler {
         if self.request_count.saturating_sub(self.unopened.len()) + self.announcer.stream_count() >= MAX_STREAMS {
             return None;
         }
-        match self.announcer.open_next() {
-            Some((upgrade, announcement)) => Some(SubstreamProtocol::new(Either::Right(upgrade), Some(announcement))),
-            None => Some(self.unopened.pop_front()?.map_upgrade(Either::Left).map_info(|()| None)),
+        if let Some((upgrade, announcement)) = self.announcer.open_next() {
+            return Some(SubstreamProtocol::new(Either::Right(upgrade), Some(announcement)));
         }
+        let request = self.unopened.pop_front()?.map_info(|()| None);
+        Some(request.map_upgrade(|protocol| Either::Left(self.try_pipelining(protocol))))
+    }
+
+    /// Never pipelines a request to an unknown peer, although that would be faster still. A peer that refuses the
+    /// protocol reads the request as the next proposal: py-libp2p then crashes, and js-libp2p drops lookups.
+    fn try_pipelining(&self, protocol: KadProtocol) -> KadProtocol {
+        if !self.may_pipeline || !self.is_known_server {
+            return protocol;
+        }
+        let mut pipelined = KadProtocol::new(transport::pipelined_name(self.announcer.protocol()));
+        pipelined.set_max_packet_size(MAX_RESPONSE_SIZE);
+        pipelined
+    }
+
+    fn on_remote_protocols_change(&mut self, change: ProtocolsChange<'_>) {
+        let is_dht = |protocol: &StreamProtocol| protocol == self.announcer.protocol();
+        self.is_known_server = match change {
+            ProtocolsChange::Added(mut added) => self.is_known_server || added.any(is_dht),
+            ProtocolsChange::Removed(mut removed) => self.is_known_server && !removed.any(is_dht),
+        };
     }
 
     fn refuse_unopened(&mut self) {
@@ -119,6 +148,7 @@ impl Handler {
         } else if matches!(event, FromHandler::ProtocolNotSupported { .. }) {
             self.confirmation = None;
         } else if kadscope_tap::inbound_response(event).is_some() {
+            self.is_known_server = !matches!(event, FromHandler::QueryError { .. });
             self.request_count = self.request_count.saturating_sub(1);
         }
     }
@@ -253,7 +283,10 @@ impl ConnectionHandler for Handler {
                 }
             }
             ConnectionEvent::FullyNegotiatedInbound(inbound) => ConnectionEvent::FullyNegotiatedInbound(inbound),
-            ConnectionEvent::RemoteProtocolsChange(change) => ConnectionEvent::RemoteProtocolsChange(change),
+            ConnectionEvent::RemoteProtocolsChange(change) => {
+                self.on_remote_protocols_change(change.clone());
+                ConnectionEvent::RemoteProtocolsChange(change)
+            }
             // kad ignores all others.
             _ => return,
         };

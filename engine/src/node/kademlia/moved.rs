@@ -102,6 +102,10 @@ impl Kademlia {
                     peer = %peer.node_id,
                     "dialing a lost peer at a new address"
                 );
+                // An early dial has failed only at the old address.
+                for query in self.queries.values_mut() {
+                    query.early_dials.remove(&peer.node_id);
+                }
                 let opts = DialOpts::peer_id(peer.node_id).addresses(addresses).build();
                 self.pending_events.push_back(ToSwarm::Dial { opts });
             }

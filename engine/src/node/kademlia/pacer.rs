@@ -10,7 +10,7 @@ mod thresholds;
 pub(in crate::node) use early_end::{EarlyEnd, Goal};
 
 use std::{
-    collections::HashMap,
+    collections::{HashMap, HashSet},
     time::{Duration, SystemTime},
 };
 
@@ -27,6 +27,8 @@ use thresholds::Thresholds;
 #[derive(PartialEq, Eq, Debug)]
 pub(super) enum Action {
     ReportSlow(PeerId),
+    /// Dial a peer that the lookup is almost sure to query once it has a free slot.
+    DialEarly(PeerId),
     /// Query a peer although all α slots are taken.
     SendAhead {
         peer: PeerId,
@@ -78,6 +80,7 @@ struct QueryPhase {
     /// This is `None` for a phase that waits for its slow peers.
     early_end: Option<Box<EarlyEnd>>,
     is_widened: bool,
+    dialed_early: HashSet<PeerId>,
 }
 
 struct Request {
@@ -141,7 +144,9 @@ impl Pacer {
                 request.needs_dial = rpc.phase != Phase::Asked { after_dial: false };
             }
             Phase::Answered { .. } => {
-                if let Some(request) = query.awaited.remove(&rpc.peer) {
+                // A request that has joined an early dial has waited for only a part of it.
+                let is_typical = |request: &Request| !request.needs_dial || !query.dialed_early.contains(&rpc.peer);
+                if let Some(request) = query.awaited.remove(&rpc.peer).filter(is_typical) {
                     self.thresholds.on_response(now - request.started_at, request.needs_dial);
                 }
             }
@@ -203,6 +208,11 @@ impl Pacer {
             {
                 decisions.actions.extend(query.widen().into_iter().map(|peer| (id, Action::SendAhead { peer, kind })));
             }
+            if self.widen_at.is_some() {
+                decisions
+                    .actions
+                    .extend(query.take_early_dials().into_iter().map(|peer| (id, Action::DialEarly(peer))));
+            }
             decisions.actions.extend(query.poll_end().map(|action| (id, action)));
         }
         decisions
@@ -215,6 +225,19 @@ impl QueryPhase {
         let Some(early_end) = &self.early_end else { return Vec::new() };
         let peers = early_end.next_peers(|peer| self.awaited.contains_key(&peer));
         self.is_widened |= !peers.is_empty();
+        peers
+    }
+
+    /// Returns, once each, the last candidates of a lookup whose k closest peers have stopped changing.
+    fn take_early_dials(&mut self) -> Vec<PeerId> {
+        // A lookup that has widened queries its candidates at once.
+        let Some(early_end) = self.early_end.as_ref().filter(|early_end| early_end.is_settled() && !self.is_widened)
+        else {
+            return Vec::new();
+        };
+        let mut peers = early_end.next_peers(|peer| self.awaited.contains_key(&peer));
+        peers.retain(|peer| !self.dialed_early.contains(peer));
+        self.dialed_early.extend(&peers);
         peers
     }
 

@@ -61,6 +61,7 @@ impl Kademlia {
         for (id, action) in actions {
             match action {
                 Action::ReportSlow(peer) => self.emit(Event::RequestSlow { id, peer }),
+                Action::DialEarly(peer) => self.dial_early(id, peer),
                 Action::SendAhead { peer, kind } => self.send_ahead(RequestId { query: id, peer, kind }),
                 Action::TryStoring { key, responders } => self.emit(Event::CouldStoreEarly { id, key, responders }),
                 Action::End { left_behind } => {

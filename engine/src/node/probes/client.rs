@@ -34,7 +34,7 @@ use crate::{
         link::PathEnd,
         peers::IdentifyInfo,
         timing::lenient_timeout,
-        transport::{self, CircuitError, Connection, DialLog, Refusal, ResolvedDials, SharedTransport, Transport},
+        transport::{self, CircuitError, Connection, DialLog, Hooks, Refusal, SharedTransport, Transport},
         wire::{self, Request, Response},
     },
 };
@@ -374,9 +374,8 @@ impl ClientConfig {
                 &self.listen_addresses,
                 self.link.as_ref(),
                 &self.security,
-                ResolvedDials::default(),
                 self.byte_counter.as_ref(),
-                None,
+                Hooks::default(),
             )
             .map(SharedTransport::from)
             .map_err(|error| reason::from_error_chain(&error))

@@ -66,7 +66,7 @@ pub(in crate::node) fn build_circuit_transport(
     identity: &Keypair,
     security: &Security,
 ) -> io::Result<(Transport, client::Behaviour)> {
-    let handshaker = Arc::new(Handshaker::new(identity, security.swarm_key.clone())?);
+    let handshaker = Arc::new(Handshaker::new(identity, security.swarm_key.clone(), None)?);
     let (circuits, behaviour) = client::new(identity.public().to_peer_id());
     let transport = circuits
         .map(|stream, _| Box::new(stream) as BoxedStream)

@@ -3,6 +3,10 @@
 //! libp2p's upgrade builder is not used here, because it can offer only one security protocol, and reports the same
 //! error for a rejected protocol as for a closed connection.
 
+mod guess;
+
+pub(in crate::node) use guess::Guesses;
+
 use std::{io, time::Duration};
 
 use libp2p::{
@@ -20,14 +24,8 @@ use libp2p::{
 use multistream_select::{NegotiationError, ProtocolError, Version, dialer_select_proto, listener_select_proto};
 use tokio::time::{Instant, timeout_at};
 
-use super::{BoxedStream, Connection, HandshakeError, SwarmKey, checked_stream::CheckedStream};
+use super::{BoxedStream, Connection, HandshakeError, SwarmKey, checked_stream::CheckedStream, negotiation::Received};
 use crate::dht::Failure;
-
-/// The message with which both sides start a protocol negotiation, including its length prefix.
-const MULTISTREAM_HEADER: &[u8] = b"\x13/multistream/1.0.0\n";
-
-/// The limit on bytes that are kept to explain a failed negotiation. It leaves room for about ten proposals.
-const MAX_INSPECTED_BYTES: usize = 256;
 
 /// How long a peer in a private network may take to show that it has the same key. A peer with another key, or with
 /// none, may wait forever for the rest of what it takes for a message. This must be less than the timeout of the whole
@@ -53,15 +51,26 @@ pub(super) struct Handshaker {
     noise: noise::Config,
     tls: tls::Config,
     swarm_key: Option<SwarmKey>,
+    guesses: Option<Guesses>,
 }
 
 impl Handshaker {
-    pub(super) fn new(identity: &Keypair, swarm_key: Option<SwarmKey>) -> io::Result<Self> {
+    pub(super) fn new(identity: &Keypair, swarm_key: Option<SwarmKey>, guesses: Option<Guesses>) -> io::Result<Self> {
         Ok(Self {
             noise: noise::Config::new(identity).map_err(io::Error::other)?,
             tls: tls::Config::new(identity).map_err(io::Error::other)?,
+            // Only the ordinary handshake can tell that the keys differ.
+            guesses: guesses.filter(|_| swarm_key.is_none()),
             swarm_key,
         })
+    }
+
+    /// Performs the handshake of a dial that expects this peer.
+    pub(super) async fn upgrade_dial(&self, stream: BoxedStream, expected: PeerId) -> io::Result<Connection> {
+        match self.guesses.as_ref().filter(|guesses| guesses.may_guess(&expected)) {
+            Some(guesses) => self.guess(stream, guesses, expected).await,
+            None => self.upgrade(stream, Endpoint::Dialer).await,
+        }
     }
 
     pub(super) async fn upgrade(&self, mut stream: BoxedStream, role: Endpoint) -> io::Result<Connection> {
@@ -147,20 +156,13 @@ async fn select_private_security(
 }
 
 /// Agrees on one of `layers` with the peer. Returns `None` if the peer supports none of them.
-///
-/// A dialer always waits for the confirmation. libp2p's lazy negotiation would save a round trip, but would report a
-/// connection as established even though the peer is about to reject Yamux.
 async fn negotiate(
     stream: &mut BoxedStream,
     role: Endpoint,
     layers: &[Layer],
     received: &mut Received,
 ) -> io::Result<Option<Layer>> {
-    // Encrypted bytes often look like the length of a long message, for which the negotiation would wait in vain.
-    let stream = CheckedStream::new(stream, |bytes: &[u8]| {
-        received.push(bytes);
-        if received.differs_from_header() { Err(HandshakeError::Unrecognized.into()) } else { Ok(()) }
-    });
+    let stream = CheckedStream::new(stream, |bytes: &[u8]| received.push_checked(bytes));
 
     // The negotiation never reads past its last message, so the caller can go on with the underlying stream.
     let offered = layers.to_vec();
@@ -179,30 +181,4 @@ async fn negotiate(
     // After a rejection, most peers close the connection, but js-libp2p resets it.
     let has_hung_up = matches!(error.kind(), io::ErrorKind::UnexpectedEof | io::ErrorKind::ConnectionReset);
     if has_hung_up && received.has_message_without(layers) { Ok(None) } else { Err(error) }
-}
-
-/// The first [`MAX_INSPECTED_BYTES`] that the peer has sent in one step of the handshake.
-#[derive(Default)]
-struct Received(Vec<u8>);
-
-impl Received {
-    fn push(&mut self, bytes: &[u8]) {
-        let room = MAX_INSPECTED_BYTES - self.0.len();
-        self.0.extend(bytes.iter().take(room));
-    }
-
-    fn has_header(&self) -> bool {
-        self.0.starts_with(MULTISTREAM_HEADER)
-    }
-
-    fn differs_from_header(&self) -> bool {
-        !self.has_header() && !MULTISTREAM_HEADER.starts_with(&self.0)
-    }
-
-    /// Returns whether the peer has proposed or rejected protocols, without ever naming one of `layers`.
-    fn has_message_without(&self, layers: &[Layer]) -> bool {
-        let Some(messages) = self.0.strip_prefix(MULTISTREAM_HEADER) else { return false };
-        let text = String::from_utf8_lossy(messages);
-        !text.is_empty() && !layers.iter().any(|layer| text.contains(layer.as_ref()))
-    }
 }

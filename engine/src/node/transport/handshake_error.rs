@@ -22,6 +22,8 @@ pub(super) enum HandshakeError {
     SwarmKeyMismatch,
     #[strum(to_string = "the peer supports neither Noise nor TLS")]
     NoCommonSecurity,
+    /// This is never reported, because the dial is repeated without a guess.
+    WrongGuess,
     #[strum(to_string = "the peer does not support Yamux (it may only support mplex)")]
     NoYamux,
     #[strum(to_string = "the peer rejected this node's certificate")]
@@ -72,6 +74,10 @@ impl HandshakeError {
         matches!(self, Self::UpgradeRejected(_) | Self::OldHttpVersion)
     }
 
+    pub(super) fn is_wrong_guess(error: &io::Error) -> bool {
+        Self::find_in(error) == Some(Self::WrongGuess)
+    }
+
     /// Searches an error and its causes for a handshake error.
     pub(super) fn find_in(mut error: &(dyn Error + 'static)) -> Option<Self> {
         loop {
@@ -95,7 +101,7 @@ impl Error for HandshakeError {
             | Self::SwarmKeyMismatch
             | Self::UpgradeRejected(_)
             | Self::OldHttpVersion => Some(&Failure::NotLibp2p),
-            Self::NoCommonSecurity | Self::NoYamux => Some(&Failure::NoNoise),
+            Self::NoCommonSecurity | Self::WrongGuess | Self::NoYamux => Some(&Failure::NoNoise),
             // These occur only in incoming connections.
             Self::CertificateRejected | Self::OldTlsVersion | Self::NotWebSocket => None,
         }

@@ -1,14 +1,19 @@
 //! Tests of the handshake over TCP and WebSocket: private networks, TLS in place of Noise, and peers without Yamux.
 
-use std::{fs, io::Write as _, net::TcpStream};
+use std::{
+    fs,
+    io::Write as _,
+    net::{Shutdown, TcpStream},
+};
 
 use kadscope_engine::{
-    dht::{Failure, NodeEvent, Way},
+    dht::{Failure, NodeEvent, Way, peer_id_from_address},
     event::{Event, Warning},
     node::SwarmKey,
 };
 use libp2p::multiaddr::Protocol;
 
+use super::round_trips::{Proxy, start_with_entry};
 use crate::{
     common::{
         NodeHarness,
@@ -313,4 +318,51 @@ async fn js_peer_with_only_mplex_fails_in_both_directions() {
     assert_contains(&js.dial(&node), "failed");
     assert_contains(&next_handshake_warning(&mut node).await, "does not support Yamux");
     assert!(!node.events.iter().any(|event| matches!(event, Event::Node(NodeEvent::Connected { .. }))));
+}
+
+/// Starts a node that has only this JavaScript peer in its table, behind a proxy.
+async fn start_with_js_entry(js: &JsPeer) -> (NodeHarness, Proxy) {
+    let address = js.address.parse().expect("valid multiaddr");
+    let proxy = Proxy::start(&address).await;
+    let peer = peer_id_from_address(&address).expect("the address has an ID");
+    (start_with_entry(peer, &proxy.address).await, proxy)
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn lookup_reaches_a_peer_with_only_tls() {
+    let Some(js) = JsPeer::start("tls") else { return };
+    let (mut node, proxy) = start_with_js_entry(&js).await;
+    node.assert_succeeds("closest a", "1 found").await;
+    assert_eq!(proxy.connection_count(), 2);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn lookup_guesses_only_once_with_a_peer_that_has_only_mplex() {
+    let Some(js) = JsPeer::start("mplex") else { return };
+    let (mut node, proxy) = start_with_js_entry(&js).await;
+    for connection_count in [2, 3] {
+        node.assert_fails("closest a", "does not support Yamux").await;
+        assert_eq!(proxy.connection_count(), connection_count);
+    }
+    assert!(!node.events.iter().any(|event| matches!(event, Event::Node(NodeEvent::Connected { .. }))));
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn lookup_fails_after_one_connection_for_the_same_reason_as_dial() {
+    for greeting in
+        [&b""[..], b"HTTP/1.1 400 Bad Request\r\n\r\n", &[0x7f; 24], b"\x13/multistream/1.0.0\n\x07/noise\n"]
+    {
+        let port = spawn_tcp_server(move |mut stream| {
+            let _ = stream.write_all(greeting);
+            let _ = stream.shutdown(Shutdown::Write);
+            drain(stream);
+        });
+        let address = format!("/ip4/127.0.0.1/tcp/{port}");
+        let proxy = Proxy::start(&address.parse().expect("valid multiaddr")).await;
+        let mut node = start_with_entry(OFFLINE_PEER.parse().expect("valid peer ID"), &proxy.address).await;
+
+        let (failure, _) = failing_dial(&mut node, &address).await;
+        node.assert_fails("closest a", &failure.to_string()).await;
+        assert_eq!(proxy.connection_count(), 1, "{failure}");
+    }
 }

@@ -43,6 +43,10 @@ impl Announcer {
         Self { config, queue: VecDeque::new(), opening_count: 0, deliveries: Vec::new() }
     }
 
+    pub(super) fn protocol(&self) -> &StreamProtocol {
+        &self.config.protocol
+    }
+
     pub(super) fn push(&mut self, announcement: Announcement) {
         self.queue.push_back(announcement);
     }

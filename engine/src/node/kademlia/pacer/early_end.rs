@@ -54,6 +54,8 @@ pub(in crate::node) struct EarlyEnd {
     holders: HashSet<PeerId>,
     /// Whether a value was seen that a slow peer could improve on.
     is_in_doubt: bool,
+    /// Whether the latest response has left the k closest peers unchanged.
+    is_settled: bool,
 }
 
 impl EarlyEnd {
@@ -68,6 +70,7 @@ impl EarlyEnd {
             peers: BTreeMap::new(),
             holders: HashSet::new(),
             is_in_doubt: false,
+            is_settled: false,
         };
         early_end.discover(known);
         early_end
@@ -78,10 +81,21 @@ impl EarlyEnd {
             Phase::Dialing | Phase::Asked { .. } => self.discover(&[rpc.peer]),
             Phase::Answered { closer, .. } => {
                 self.set_progress(rpc.peer, Progress::Responded);
+                let farthest = self.kth_distance();
                 self.discover(closer);
+                self.is_settled = farthest.is_some() && self.kth_distance() == farthest;
             }
             Phase::Failed { .. } | Phase::NotSent => self.set_progress(rpc.peer, Progress::Failed),
         }
+    }
+
+    pub(super) fn is_settled(&self) -> bool {
+        self.is_settled
+    }
+
+    /// Any new peer among the k closest changes this, once there are k.
+    fn kth_distance(&self) -> Option<Distance> {
+        self.peers.keys().nth(self.k.saturating_sub(1)).copied()
     }
 
     pub(super) fn on_slow(&mut self, peer: PeerId) {

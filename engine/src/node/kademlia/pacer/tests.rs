@@ -6,6 +6,7 @@ use libp2p::{
 };
 
 use super::*;
+use crate::dht::Position;
 use crate::testing::{outbound_rpc, peer};
 use Ending::{Complete, LeftBehindAt};
 
@@ -124,4 +125,27 @@ fn distant_peer_does_not_hold_up_the_next_request() {
     let actions = scenario.next_actions(started_at + PEER_TIMEOUT);
     assert_eq!(actions, [Action::SendAhead { peer: peer(4), kind: RpcKind::FindNode }]);
     assert_eq!(scenario.now - started_at, Duration::from_millis(200));
+}
+
+#[test]
+fn last_candidates_are_dialed_once_the_closest_stop_changing() {
+    let key = Key::new("a");
+    let mut peers: Vec<PeerId> = (1..=5).map(peer).collect();
+    peers.sort_by_key(|peer| Position::from_peer(peer).distance(&key.position()));
+    let mut scenario = Scenario::new(SlowAfter::Auto, 1, &[]);
+    scenario.pacer.on_phase_started(scenario.id);
+    scenario.pacer.allow_early_end(scenario.id, EarlyEnd::new(peer(0), &key, 3, Goal::AnyPeer, &peers[1..]));
+    let mut exchange = |asked: PeerId, closer: Vec<PeerId>| {
+        let mut response = RESPONDED;
+        if let Phase::Answered { closer: returned, .. } = &mut response {
+            *returned = closer;
+        }
+        scenario.rpc(asked, SENT);
+        scenario.rpc(asked, response);
+        scenario.next_actions(scenario.now)
+    };
+
+    assert_eq!(exchange(peers[1], vec![peers[0]]), []);
+    assert_eq!(exchange(peers[0], vec![peers[4]]), [Action::DialEarly(peers[2])]);
+    assert_eq!(exchange(peers[4], Vec::new()), []);
 }

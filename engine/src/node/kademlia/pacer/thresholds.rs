@@ -17,15 +17,16 @@ use crate::node::{SlowAfter, round_trips::Wait};
 const MAX_SAMPLES: usize = 50;
 /// Both thresholds are this multiple of the median.
 const MEDIAN_FACTOR: u32 = 4;
-/// That multiple leaves room for a dial, so a sample that already includes one is divided by this.
-const DIAL_FACTOR: u32 = 2;
+/// Samples are scaled to two round trips, which is what a demo node's request takes on an open connection. A sample that
+/// includes a dial is divided by this, and that of a pipelined request is multiplied by it.
+const SAMPLE_FACTOR: u32 = 2;
 /// The lowest automatic threshold for a slow request. On a fast network, a lost packet would otherwise be enough.
 const MIN_SLOW: Duration = Duration::from_secs(1);
 /// The lowest threshold for an overdue request. A false alarm costs only a few requests.
 const MIN_OVERDUE: Duration = Duration::from_millis(200);
-/// A request takes two round trips: one to open its stream, and one for the response.
+/// A request takes up to two round trips: one to open its stream, and one for the response.
 const SLOW_ROUND_TRIPS: u32 = 4;
-/// A TCP dial and its handshake take this many more.
+/// A TCP dial and its handshake take up to this many more.
 const DIAL_ROUND_TRIPS: u32 = 4;
 const MAX_SILENT_PEERS: usize = 200;
 
@@ -36,12 +37,13 @@ pub(super) struct Thresholds {
     median: Option<Duration>,
     /// The peers that have not been heard since a request to them became slow. This is `None` for a demo node.
     silent: Option<VecDeque<PeerId>>,
+    pipelines: bool,
 }
 
 impl Thresholds {
-    pub(super) fn new(setting: SlowAfter, remembers_silent_peers: bool) -> Self {
-        let silent = remembers_silent_peers.then(VecDeque::new);
-        Self { setting, samples: VecDeque::new(), median: None, silent }
+    pub(super) fn new(setting: SlowAfter, extends_kad: bool) -> Self {
+        let silent = extends_kad.then(VecDeque::new);
+        Self { setting, samples: VecDeque::new(), median: None, silent, pipelines: extends_kad }
     }
 
     pub(super) fn on_heard(&mut self, peer: &PeerId) {
@@ -65,7 +67,11 @@ impl Thresholds {
         if self.setting != SlowAfter::Auto {
             return;
         }
-        let sample = if needed_dial { elapsed / DIAL_FACTOR } else { elapsed };
+        let sample = match (needed_dial, self.pipelines) {
+            (true, _) => elapsed / SAMPLE_FACTOR,
+            (false, true) => elapsed * SAMPLE_FACTOR,
+            (false, false) => elapsed,
+        };
         push_bounded(&mut self.samples, sample, MAX_SAMPLES);
         let mut sorted = Vec::from(self.samples.clone());
         sorted.sort_unstable();
@@ -84,7 +90,11 @@ impl Thresholds {
             SlowAfter::Auto if self.is_silent(peer) => self.overdue_after(),
             SlowAfter::Auto => {
                 let round_trips = SLOW_ROUND_TRIPS + if needs_dial { DIAL_ROUND_TRIPS } else { 0 };
-                Some(Wait { at_least: self.overdue_after()?.max(MIN_SLOW), round_trips }.given(round_trip))
+                // A handshake that guesses wrongly costs two round trips more, which is one sample.
+                let allowance = if needs_dial && self.pipelines { self.median? } else { Duration::ZERO };
+                Some(
+                    Wait { at_least: (self.overdue_after()? + allowance).max(MIN_SLOW), round_trips }.given(round_trip),
+                )
             }
         }
     }
@@ -97,7 +107,7 @@ mod tests {
 
     /// Returns after how many milliseconds a request is overdue, and slow.
     fn thresholds_after(millis: impl IntoIterator<Item = u64>) -> Option<(u128, u128)> {
-        let mut thresholds = Thresholds::new(SlowAfter::Auto, true);
+        let mut thresholds = Thresholds::new(SlowAfter::Auto, false);
         for sample in millis {
             thresholds.on_response(Duration::from_millis(sample), false);
         }
@@ -116,6 +126,18 @@ mod tests {
         let mut thresholds = Thresholds::new(SlowAfter::Auto, true);
         thresholds.on_response(Duration::from_millis(600), true);
         assert_eq!(thresholds.slow_after(&peer(1), None, false), Some(Duration::from_millis(1_200)));
+    }
+
+    #[test]
+    fn pipelined_requests_leave_room_for_every_kind_of_dial() {
+        let round_trip = Duration::from_millis(600);
+        // With a swarm key, a request takes 6 round trips. After a wrong guess, one over TLS takes 9.
+        for (sample, needed_dial) in [(round_trip, false), (round_trip * 4, true)] {
+            let mut thresholds = Thresholds::new(SlowAfter::Auto, true);
+            thresholds.on_response(sample, needed_dial);
+            assert_eq!(thresholds.overdue_after(), Some(round_trip * 8));
+            assert_eq!(thresholds.slow_after(&peer(1), None, true), Some(round_trip * 10));
+        }
     }
 
     #[test]

@@ -97,16 +97,9 @@ fn counting_client_config(token: &Arc<()>, max_open: Arc<AtomicUsize>) -> Client
     let listen = vec!["/memory/0".parse().expect("valid multiaddr")];
     let token = Arc::downgrade(token);
 
-    let inner = transport::build(
-        &identity,
-        &listen,
-        None,
-        &transport::Security::default(),
-        transport::ResolvedDials::default(),
-        None,
-        None,
-    )
-    .expect("failed to build the transport");
+    let inner =
+        transport::build(&identity, &listen, None, &transport::Security::default(), None, transport::Hooks::default())
+            .expect("failed to build the transport");
     let counting = Transport::map(inner, move |(peer, connection), _| {
         // The test's own reference stands in for the new connection, which has no token yet.
         max_open.fetch_max(token.strong_count(), Relaxed);
