@@ -278,17 +278,16 @@ pub enum Warning {
     OutsideCaller { from: String, is_saved: bool },
     /// A confined node has a link that is not its home.
     #[error(
-        "{subnet} is another network than this node's home, so the node keeps its {} and admits only the peers that \
-         it knows. To give its values to this network, `dial` a peer here{}",
+        "{network} is not this node's home, so it keeps its {}. To share values there, `dial` a peer{}",
         pluralize(*.value_count, "value"),
         if *.is_saved {
-            ", or restart with --move-data. To join without them, use another data directory"
+            " or add --move-data; to start empty, use another --data"
         } else {
-            ". To join without them, restart kadscope"
+            "; to start empty, restart kadscope"
         }
     )]
-    OtherLocalNetwork { subnet: String, value_count: usize, is_saved: bool },
-    #[error("this node's home is now {subnet}, whose peers get its values")]
+    OtherLocalNetwork { network: String, value_count: usize, is_saved: bool },
+    #[error("this node has moved its home to the present network, {subnet}, whose peers now get its values")]
     HomeMoved { subnet: String },
     /// A viewer's command has to wait. The message quotes it.
     #[error("{0}")]
@@ -497,7 +496,7 @@ impl Warning {
             }),
             Self::Data(DataWarning::WithoutMdns),
             Self::OutsideCaller { from: "5.6.7.8".to_owned(), is_saved: false },
-            Self::OtherLocalNetwork { subnet: subnet(), value_count: 7, is_saved: false },
+            Self::OtherLocalNetwork { network: subnet(), value_count: 7, is_saved: false },
             Self::HomeMoved { subnet: subnet() },
             Self::Data(DataWarning::Confined { subnet: subnet() }),
             Self::Data(DataWarning::MovedWithPort),

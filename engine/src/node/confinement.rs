@@ -137,7 +137,9 @@ impl Confinement {
             && self.reported_subnets.insert(subnet)
         {
             let value_count = ctx.kad().store_mut().records().count();
-            ctx.warn(Warning::OtherLocalNetwork { subnet: subnet.to_string(), value_count, is_saved });
+            let has_home_subnet = self.shared_home.is_some_and(|home| home.subnet() == subnet);
+            let network = if has_home_subnet { format!("{subnet} with this router") } else { subnet.to_string() };
+            ctx.warn(Warning::OtherLocalNetwork { network, value_count, is_saved });
         }
     }
 

@@ -288,7 +288,7 @@ impl Client {
         let _ = timeout_at(started_at + IDENTIFY_TIMEOUT, self.wait_for_identify()).await;
         LatencySamples {
             identify_time: self.identified_at.map(|time| time - started_at),
-            identified: self.identify_info.clone().filter(|_| self.refusal().is_none()),
+            identified: self.identify_info.clone(),
             round_trips,
             failure: self.refusal().or(failure),
         }

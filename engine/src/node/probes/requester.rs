@@ -221,6 +221,9 @@ impl Requester {
     async fn ping(&self, mut client: Client) -> CommandReply {
         let LatencySamples { identify_time, identified, round_trips, failure } =
             client.measure_latency(PING_ROUND_TRIPS).await;
+        if let Some(refusal) = failure.clone().filter(Failure::is_confinement) {
+            return super::unreachable_reply(Some(client.peer), refusal, None);
+        }
         let has_responded = failure.is_none() || !round_trips.is_empty();
         let other = identified.filter(|info| !info.protocols.contains(&self.config.protocol));
         let role = other.as_ref().map(|info| {

@@ -61,7 +61,11 @@ impl Refusal {
 }
 
 async fn respond(stream: SubstreamBox, message: &[u8]) -> io::Result<()> {
-    let (_, mut stream) = listener_select_proto(stream, [identify::PROTOCOL_NAME]).await?;
-    stream.write_all(message).await?;
+    // A caller whose push is refused would take this node for one without identify, and try it as a server.
+    let protocols = [identify::PROTOCOL_NAME, identify::PUSH_PROTOCOL_NAME];
+    let (protocol, mut stream) = listener_select_proto(stream, protocols).await?;
+    if protocol == identify::PROTOCOL_NAME {
+        stream.write_all(message).await?;
+    }
     stream.close().await
 }

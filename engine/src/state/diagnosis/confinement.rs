@@ -1,15 +1,26 @@
 //! Explains why this node and a peer stay apart, if one of them is confined to its local network.
 
+use std::mem;
+
 use crate::{
-    dht::{AddressScope, Failure, Mode, Multiaddr, Timestamp, name::format_short_address},
+    dht::{AddressScope, Failure, Mode, Multiaddr, PeerId, Timestamp, name::format_short_address},
     format::uppercase_first,
     state::{Peer, Query, State, notices::NoticeKind},
 };
 
-const AWAY: &str = "this node is away from its home network, and admits only the peers that it knows. To give its \
-     values to this network, `dial` a peer here";
+const AWAY: &str = "this node is away from home. To give its values to this network, `dial` a peer here";
 
 impl State {
+    pub(in crate::state) fn on_away(&mut self, is_away: bool) -> bool {
+        if !is_away {
+            // These were heard in another network. Dials to them time out now, which would look like a firewall.
+            let is_stranger =
+                |id: &PeerId| self.peers.get(id).is_some_and(|peer| peer.last_failure == Some(Failure::Away));
+            self.mdns.announcements.retain(|id, _| !is_stranger(id));
+        }
+        mem::replace(&mut self.is_away, is_away) != is_away
+    }
+
     /// Explains that this node is away from its home, or else that a peer has refused it.
     pub fn explain_confinement(&self) -> Option<String> {
         if self.is_away { Some(AWAY.to_owned()) } else { self.explain_refusal() }
@@ -23,18 +34,19 @@ impl State {
             return Some(Failure::PeerLocalOnly.to_string());
         }
 
-        let reason = "belongs to another network, and admits only the peers that it knows";
+        // The Peers pane of a small window has room for about a hundred characters.
+        let reason = "belongs to another network";
         if peer.inbound_address.as_ref().or(peer.addresses.first()).is_some_and(|address| self.is_own_host(address)) {
             return Some(format!(
-                "a node on this machine {reason}. Use that node itself; `kadscope attach SOCKET` reaches a service"
+                "a node on this machine {reason}. If it has a --socket, `kadscope attach` reaches it"
             ));
         }
         // A client is usually a script, which ends before anyone can dial it.
         let advice = match self.outward_listen_address().filter(|_| self.session.mode == Mode::Server) {
-            Some(address) => format!("Its user can admit this node with `dial {}`", format_short_address(address)),
+            Some(address) => format!("Its user can admit you with `dial {}`", format_short_address(address)),
             None => "Start a plain `kadscope` here, which its user can admit with `dial`".to_owned(),
         };
-        Some(format!("a peer nearby {reason}. {advice}"))
+        Some(format!("a peer {reason}. {advice}"))
     }
 
     fn is_own_host(&self, address: &Multiaddr) -> bool {
@@ -60,6 +72,6 @@ impl State {
             ));
         }
         // Without any request, the result has this as its cause.
-        (self.is_away && query.requests > 0 && query.responses == 0).then(|| uppercase_first(AWAY))
+        self.explain_confinement().filter(|_| query.requests > 0).map(|reason| uppercase_first(&reason))
     }
 }

@@ -29,7 +29,8 @@ impl State {
             self.routing_changes.on_left(peer);
             self.on_dial_failed(peer, &Failure::Other(LEFT.to_owned()), now);
         }
-        if self.reports_losses() && self.session.program.is_none() && self.peers.hide_if_visitor(peer, now) {
+        let may_be_visitor = self.session.program.is_none() && !failure.is_confinement();
+        if self.reports_losses() && may_be_visitor && self.peers.hide_if_visitor(peer, now) {
             self.log.forget_visit(peer);
             self.notices.forget_visit(peer);
             self.peak_table_size = self.peak_table_size.saturating_sub(1).max(self.buckets.entry_count());
@@ -184,7 +185,7 @@ impl State {
         let Some(peer) = self.peers.get(peer_id) else { return false };
         let was_reachable = peer.last_seen.is_some() && peer.lost_at.is_none() && peer.status != PeerStatus::Connected;
         let is_server = || peer.is_server == Some(true) || self.buckets.bucket_containing(peer_id).is_some();
-        failure.was_tried() && was_reachable && is_server()
+        failure.was_tried() && !failure.is_confinement() && was_reachable && is_server()
     }
 }
 

@@ -60,7 +60,8 @@ fn caller_from_another_subnet_is_refused_and_both_sides_learn_why() {
     for address in ["10.99.0.1:4001", quic] {
         assert_eq!(outsider.run(&format!("dial {address}")), format!("could not connect: {LOCAL_ONLY}"));
         outsider.expect(&format!("ask {address} secret"), LOCAL_ONLY);
-        outsider.expect(&format!("ping {address}"), LOCAL_ONLY);
+        let ping = outsider.run(&format!("ping {address}"));
+        assert!(ping.starts_with("could not connect") && ping.ends_with(LOCAL_ONLY), "{ping}");
     }
     let (is_ok, output) = run_script(&lan, 3, &["--no-mdns", "--peer", "10.99.0.1:4001"], &["get secret"]);
     assert!(!is_ok, "{output}");
@@ -105,22 +106,25 @@ fn node_elsewhere_admits_only_its_group_until_a_dial_moves_it() {
     for host in [1, 2] {
         set_router(&lan, host, CAFE_ROUTER);
     }
-    assert_contains(&wait_for_warning(&node, "other_local_network"), "keeps its 1 value and admits only");
+    assert_contains(
+        &wait_for_warning(&node, "other_local_network"),
+        "is not this node's home, so it keeps its 1 value.",
+    );
     mate.wait_for_line(r#""away":true"#);
 
     let mut stranger = Laptop::start(&lan, 3, &PORT);
-    stranger.wait_for_line(r#""event":"dial_failed""#);
-    let advice = "Its user can admit this node with `dial 10.99.0.3:4001`";
+    stranger.wait_for_line(r#""failure":"peer_away""#);
+    let advice = "Its user can admit you with `dial 10.99.0.3:4001`";
+    stranger.expect("get secret", advice);
     stranger.expect("dial 10.99.0.1:4001", advice);
-    stranger.expect("get secret", "not found");
     node.expect("put color red", "1 of 1 peer");
     node.expect("copies color", "held by 1 of the 1 closest");
 
     let (is_ok, output) = run_script(&lan, 1, &["--no-mdns", "--peer", "127.0.0.1:4001"], &["get secret"]);
     assert!(!is_ok, "{output}");
     assert_contains(&output, "a node on this machine belongs to another network");
-    assert_contains(&output, "`kadscope attach SOCKET`");
-    assert_eq!(node.run("log").matches("is another network than").count(), 1);
+    assert_contains(&output, "`kadscope attach` reaches it");
+    assert_eq!(node.run("log").matches("is not this node's home").count(), 1);
 
     node.expect("dial 10.99.0.3:4001", "connected to");
     node.wait_for_line(r#""away":false"#);

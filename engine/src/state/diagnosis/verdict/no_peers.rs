@@ -34,6 +34,9 @@ pub(super) fn explain_no_requests(query: &Query, state: &State) -> String {
 
 /// Explains why the routing table is empty.
 pub(super) fn explain_empty_table(state: &State) -> String {
+    if let Some(reason) = state.explain_confinement() {
+        return format!("No peers to query: {reason}");
+    }
     let cause = find_cause_of_empty_table(state);
     // If the data directory has turned mDNS off, a warning has said so.
     match state.mdns_off_reason.filter(|reason| *reason != MdnsOffReason::SavedNetwork) {
@@ -49,9 +52,6 @@ fn find_cause_of_empty_table(state: &State) -> String {
         } else {
             "No peers to query".to_owned()
         };
-    }
-    if let Some(reason) = state.explain_confinement() {
-        return format!("No peers to query: {reason}");
     }
     if let Some(diagnosis) = state.firewall_diagnosis() {
         return format!("No peers to query: {diagnosis}");
