@@ -187,6 +187,10 @@ impl Gate {
 
     /// Judges a new connection by the present links. The verdict is never [`Verdict::Wait`].
     pub(super) async fn admit(&self, peer: PeerId, ip: IpAddr) -> Verdict {
+        // On Windows, a dead gateway delays every reading by seconds, which must not slow down lookups.
+        if self.knows(&peer) && self.judge(&peer, ip) == Verdict::Admitted {
+            return Verdict::Admitted;
+        }
         let mut max_age = MAX_READING_AGE;
         loop {
             self.read_links(max_age).await;
@@ -231,7 +235,12 @@ impl Gate {
     async fn read_links(&self, max_age: Duration) {
         let _reader = self.reader.lock().await;
         let is_stale = self.state.lock().read_at.is_none_or(|time| time.elapsed() >= max_age);
-        if is_stale && let Ok(links) = spawn_blocking(links::read).await {
+        if !is_stale {
+            return;
+        }
+        let previous = self.state.lock().links.clone();
+        // A reading fails if the process is out of files, and the last one then stays in force.
+        if let Ok(Some(links)) = spawn_blocking(move || links::read(&previous)).await {
             self.state.lock().set_links(links);
         }
     }

@@ -1,12 +1,19 @@
 //! Reads this machine's links: the network interfaces that are connected and can broadcast. A tunnel is none.
 
-use std::net::{IpAddr, UdpSocket};
+use std::{
+    net::{IpAddr, UdpSocket},
+    thread,
+    time::Duration,
+};
 
 use if_addrs::IfAddr;
-use netdev::{Interface, MacAddr, NetworkDevice, ipnet::IpNet};
+use netdev::{Interface, MacAddr, ipnet::IpNet};
 use sha2::{Digest as _, Sha256};
 
 use super::interfaces::DISCARD_PORT;
+
+/// How long a router takes to tell its MAC address, even over Wi-Fi.
+const GATEWAY_RESPONSE_TIME: Duration = Duration::from_millis(50);
 
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(in crate::node) struct Link {
@@ -46,17 +53,39 @@ impl Link {
     }
 }
 
-/// Reads the links. This blocks, and on Windows it waits for gateways to respond.
-pub(in crate::node) fn read() -> Vec<Link> {
-    let addresses = if_addrs::get_if_addrs().unwrap_or_default();
-    let interfaces: Vec<Interface> = netdev::interfaces().collect();
-    let mut links: Vec<Link> =
-        interfaces.iter().filter(|interface| can_broadcast(interface)).filter_map(to_link).collect();
+/// Reads the links, unless the system fails to list them. This blocks, and on Windows it waits for gateways to respond.
+pub(in crate::node) fn read(previous: &[Link]) -> Option<Vec<Link>> {
+    let addresses = if_addrs::get_if_addrs().ok()?;
+    let mut interfaces: Vec<Interface> = netdev::interfaces().collect();
+
+    // netdev has the MAC address of the IPv6 gateway, which may be another device, until the IPv4 one has responded.
+    let is_doubtful = |interface: &&Interface| {
+        interface.gateway.as_ref().is_some_and(|gateway| !gateway.ipv4.is_empty() && !gateway.ipv6.is_empty())
+            && to_link(interface)
+                .is_some_and(|link| link.gateway.is_some() && !previous.iter().any(|old| old.gateway == link.gateway))
+    };
+    let doubtful: Vec<&Interface> = interfaces.iter().filter(is_doubtful).collect();
+    if !doubtful.is_empty() {
+        doubtful.into_iter().for_each(prompt_gateway);
+        thread::sleep(GATEWAY_RESPONSE_TIME);
+        interfaces = netdev::interfaces().collect();
+    }
+
+    let mut links = Vec::new();
+    for interface in &interfaces {
+        let Some(link) = to_link(interface) else { continue };
+        if link.gateway.is_none() {
+            prompt_gateway(interface);
+        }
+        links.push(link);
+    }
 
     // netdev reports no errors, and leaves out what it cannot read. That must not lock out the nodes of a link.
     let is_listed = |ip: IpAddr| interfaces.iter().any(|interface| interface.ip_addrs().contains(&ip));
     links.extend(addresses.iter().filter(|address| !is_listed(address.ip())).filter_map(to_plain_link));
-    links
+    // netdev's order is random.
+    links.sort_by_key(|link| link.addresses[0]);
+    Some(links)
 }
 
 fn can_broadcast(interface: &Interface) -> bool {
@@ -69,13 +98,8 @@ fn to_link(interface: &Interface) -> Option<Link> {
         Some(_) if interface.default => Route::Default,
         Some(_) => Route::Gateway,
     };
-    let mut digest = None;
-    match &interface.gateway {
-        Some(gateway) if gateway.mac_addr == MacAddr::zero() => prompt_gateway(interface, gateway),
-        Some(gateway) => digest = Some(digest_mac(gateway.mac_addr)),
-        None => {}
-    }
-    Link::new(interface.ip_addrs_with_prefix(), digest, route)
+    let mac = interface.gateway.as_ref().map(|gateway| gateway.mac_addr).filter(|mac| *mac != MacAddr::zero());
+    Link::new(interface.ip_addrs_with_prefix(), mac.map(digest_mac), route).filter(|_| can_broadcast(interface))
 }
 
 fn to_plain_link(interface: &if_addrs::Interface) -> Option<Link> {
@@ -90,8 +114,9 @@ fn to_plain_link(interface: &if_addrs::Interface) -> Option<Link> {
 }
 
 /// Sends an empty datagram to a gateway, because the system asks for its MAC address only if it has something to send.
-fn prompt_gateway(interface: &Interface, gateway: &NetworkDevice) {
-    if let Some((own, gateway)) = interface.ipv4.first().zip(gateway.ipv4.first())
+fn prompt_gateway(interface: &Interface) {
+    if let Some(gateway) = interface.gateway.as_ref().and_then(|gateway| gateway.ipv4.first())
+        && let Some(own) = interface.ipv4.first()
         && let Ok(socket) = UdpSocket::bind((own.addr(), 0))
     {
         // If this fails, the gateway counts as silent.
