@@ -152,7 +152,7 @@ impl LockedDir {
         let named_peers = read_named_peers(&self.dir, &hash);
         let last_start: CacheFile<String> = CacheFile::new(Prefix::Named.path(&self.dir, &hash));
 
-        // The first server of a cluster names only itself, so its saved peers count only if its last start is known.
+        // The first server of a cluster may name only itself, so its saved peers count only if its last start is known.
         let (addresses, witnesses) =
             if last_start.exists() { (start.addresses(), &saved_peers[..]) } else { (start.peers.to_vec(), &[][..]) };
         let known = named_peers.iter().rev().chain(witnesses).find_map(|peer| peer.addresses.first())?.clone();

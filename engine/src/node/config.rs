@@ -24,7 +24,7 @@ use crate::{
     data::{self, DataDir, Discovery, LockOwner, LockedDir, Network, SharedDataDir, Start},
     dht::{
         ALPHA, AddressScope, MAX_K, Mode, NodeEvent, PROTOCOL, PeerId, RECORD_TTL, REPLICATION_INTERVAL,
-        REPROVIDE_INTERVAL, REPUBLISH, SessionInfo,
+        REPROVIDE_INTERVAL, REPUBLISH, SessionInfo, strip_peer_id,
     },
     event::{DataWarning, Event, MdnsOffReason, SelectedNetwork, Warning},
 };
@@ -214,6 +214,13 @@ impl Config {
         self.home.is_some() || (self.mdns == MdnsChoice::OnByDefault && self.network.is_none())
     }
 
+    fn listens_at(&self, address: &Multiaddr) -> bool {
+        let own_ip = transport::ip_address(address).filter(|_| transport::is_on_this_machine(address));
+        own_ip.is_some_and(|ip| {
+            transport::resolve_unspecified(&self.listen, ip).contains(&strip_peer_id(address.clone()))
+        })
+    }
+
     pub(super) fn has_fixed_port(&self) -> bool {
         let is_fixed = |part| matches!(part, Protocol::Tcp(1..) | Protocol::Udp(1..) | Protocol::Memory(1..));
         self.listen.iter().flatten().any(is_fixed)
@@ -273,7 +280,7 @@ impl Config {
         }
         self.mdns = mdns;
         if settings.access == Access::Open {
-            let peers: Vec<Multiaddr> = self.named_peers().cloned().collect();
+            let peers: Vec<Multiaddr> = self.named_peers().filter(|peer| !self.listens_at(peer)).cloned().collect();
             let bootstrap = if self.has_own_bootstrap { &self.network_peers[..] } else { &[] };
             let has_moved = locked.admit(Start { discovery, peers: &peers, bootstrap, may_move: options.may_move })?;
             if has_moved && self.has_fixed_port() && !self.is_confined() {

@@ -131,7 +131,7 @@ fn directory_that_was_only_called_refuses_other_peers_but_not_its_last_ones() {
     let Some(lan) = create_lan(3) else { return };
     let _test = start_server(&lan, 4002);
     let directory = Directory::new(&lan);
-    let seed = "--listen /ip4/0.0.0.0/tcp/4001 --peer 10.99.0.1:4001 --ready 0";
+    let seed = "--listen /ip4/0.0.0.0/tcp/4001 --peer 10.99.0.3:4010 --ready 0";
     let path = directory.dir.path().to_string_lossy();
     let node = Laptop::start(&lan, 1, &[seed.split(' ').collect(), vec!["--data", &path]].concat());
     node.wait_for("listening");
@@ -142,6 +142,8 @@ fn directory_that_was_only_called_refuses_other_peers_but_not_its_last_ones() {
     directory.assert_refuses("--peer 10.99.0.3:4002", "has joined its network through");
     assert_contains(&directory.run("--ready 0", &["id"]), "ok: ");
     assert_contains(&directory.run(seed, &["id"]), "ok: ");
+
+    assert_contains(&directory.run("--listen /ip4/0.0.0.0/tcp/4001 --peer 10.99.0.1:4001 --ready 0", &["id"]), "ok: ");
 
     // An earlier release has not recorded its last start.
     fs::remove_file(directory.dir.path().join(format!("named-{NAMED_HASH}.jsonl"))).expect("the file exists");
