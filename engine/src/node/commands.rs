@@ -102,8 +102,11 @@ impl Node {
             NodeCommand::Crawl(plan) => self.probes.start_crawl(ctx, &mut self.peers, command_id, plan),
             NodeCommand::StopCrawl => self.probes.stop_crawl().into(),
             NodeCommand::Dial(target) => {
-                if let Some((gate, peer)) = ctx.gate.as_ref().zip(target.peer()) {
-                    gate.invite(peer);
+                if let Some(peer) = target.peer() {
+                    ctx.kademlia().refusals.forget(&peer);
+                    if let Some(gate) = &ctx.gate {
+                        gate.invite(peer);
+                    }
                 }
                 let handled = match self.peers.dial(ctx, &mut self.routing, command_id, target) {
                     ControlFlow::Break(handled) => handled,

@@ -16,7 +16,6 @@ use super::{
     context::Context,
     home::{Gate, Home, Verdict},
     peers::Peers,
-    routing::Routing,
     transport,
 };
 use crate::{
@@ -109,7 +108,7 @@ impl Confinement {
     }
 
     /// Acts on what the gate has learned. This needs no timer, because upkeep wakes a regular node every second.
-    pub(super) fn follow_up(&mut self, ctx: &mut Context, peers: &mut Peers, routing: &mut Routing) {
+    pub(super) fn follow_up(&mut self, ctx: &mut Context, peers: &mut Peers) {
         if Instant::now() >= self.next_survey_at {
             self.next_survey_at = Instant::now() + SURVEY_INTERVAL;
             tokio::spawn(self.gate.clone().survey());
@@ -119,7 +118,7 @@ impl Confinement {
         if news.has_changed {
             self.share_home(ctx);
             self.report_away(ctx);
-            self.judge_connected_peers(ctx, peers, routing);
+            self.judge_connected_peers(ctx, peers);
             peers.redial_refused_peers();
         }
         if let Some(home) = self.shared_home.filter(|_| news.has_moved) {
@@ -162,12 +161,12 @@ impl Confinement {
         }
     }
 
-    fn judge_connected_peers(&self, ctx: &mut Context, peers: &mut Peers, routing: &mut Routing) {
+    fn judge_connected_peers(&self, ctx: &mut Context, peers: &mut Peers) {
         let connected: Vec<(PeerId, bool)> =
             peers.connected().iter().map(|(peer, connected)| (*peer, connected.is_server == Some(true))).collect();
         for (peer, is_server) in connected {
             if let Some(failure) = self.find_refusal(ctx, peers, &peer) {
-                peers.part_with(ctx, routing, peer, &failure);
+                peers.part_with(ctx, peer, &failure);
             } else if is_server {
                 // After a move, the node knows only those who are at its new home.
                 self.on_member(ctx, peers, peer);

@@ -230,7 +230,7 @@ impl Peers {
         }
         let idle_timeout = ctx.config.policy.idle_timeout;
         let failure = local_reason.unwrap_or_else(|| reason::from_close_cause(connection.cause, Some(idle_timeout)));
-        self.on_peer_disconnected(ctx, routing, connection, failure.clone());
+        self.on_peer_disconnected(ctx, routing, connection, &failure);
         Some(failure)
     }
 
@@ -239,7 +239,7 @@ impl Peers {
         ctx: &mut Context,
         routing: &mut Routing,
         &ClosedConnection { peer, is_watched, .. }: &ClosedConnection<'_>,
-        failure: Failure,
+        failure: &Failure,
     ) {
         if !failure.is_confinement() {
             self.pending_dials.finish_connected(ctx, routing, peer);
@@ -253,27 +253,25 @@ impl Peers {
         }
 
         let was_kept = release_peer(ctx, peer);
-        if let Some(connected) = connected {
-            let has_left = connected.has_left(&failure);
+        if let Some(connected) = connected.filter(|_| !failure.is_confinement()) {
+            let has_left = connected.has_left(failure);
             if has_left {
                 ctx.kad().store_mut().on_peer_gone(peer);
             }
-            if failure.is_confinement() {
-                self.redials.on_refused(peer, &failure);
-            } else if has_left && !self.is_named(ctx, peer) && !self.redials.is_bootstrap(peer) {
+            if has_left && !self.is_named(ctx, peer) && !self.redials.is_bootstrap(peer) {
                 self.redials.forget(peer);
             } else if was_kept {
-                self.redial_kept_peer(ctx, peer, &connected, &failure);
+                self.redial_kept_peer(ctx, peer, &connected, failure);
             } else {
                 let is_watched = is_watched && connected.forgotten_addresses.is_none();
-                self.schedule_redial_after_disconnect(ctx, peer, &connected, &failure, is_watched);
+                self.schedule_redial_after_disconnect(ctx, peer, &connected, failure, is_watched);
             }
         }
 
         self.hasten_redials_if_alone(ctx);
         ctx.emit(NodeEvent::Disconnected { peer, failure: failure.clone() });
         if failure.is_confinement() {
-            self.report_refusal(ctx, peer, failure);
+            self.on_parted(ctx, routing, peer, failure);
         }
         routing.schedule_report();
     }

@@ -39,7 +39,12 @@ enum Progress {
 impl From<&Failure> for Progress {
     fn from(failure: &Failure) -> Self {
         match failure {
-            Failure::WrongIdentity(_) | Failure::Ourselves | Failure::Twin | Failure::Denied => Self::Identified,
+            Failure::WrongIdentity(_)
+            | Failure::Ourselves
+            | Failure::Twin
+            | Failure::Denied
+            | Failure::PeerAway
+            | Failure::PeerLocalOnly => Self::Identified,
             Failure::NoProtocol | Failure::NotLibp2p | Failure::NoNoise => Self::Incompatible,
             Failure::Reset | Failure::Closed | Failure::ClosedThere => Self::Closed,
             Failure::Refused => Self::Refused,

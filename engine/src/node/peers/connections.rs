@@ -30,6 +30,7 @@ struct Connection {
     peer: PeerId,
     /// The local address, which is unknown if the peer was dialed by a DNS name.
     local_ip: Option<IpAddr>,
+    remote_ip: Option<IpAddr>,
     is_tcp: bool,
     /// A loopback connection neither loses its address nor dies unnoticed, and its peer may be merely suspended.
     is_loopback: bool,
@@ -55,12 +56,17 @@ impl Connections {
         let is_tcp = remote.iter().any(|part| matches!(part, Protocol::Tcp(_)));
         let is_loopback = transport::is_loopback(remote);
 
-        self.0.insert(id, Connection { peer, local_ip, is_tcp, is_loopback, close_reason: None });
+        let remote_ip = transport::canonical_ip(remote);
+        self.0.insert(id, Connection { peer, local_ip, remote_ip, is_tcp, is_loopback, close_reason: None });
     }
 
     /// Stops tracking a connection. Returns the reason if this node closed it.
     pub(super) fn on_closed(&mut self, id: ConnectionId) -> Option<Failure> {
         self.0.remove(&id).and_then(|connection| connection.close_reason)
+    }
+
+    pub(super) fn remote_ip(&self, id: ConnectionId) -> Option<IpAddr> {
+        self.0.get(&id)?.remote_ip
     }
 
     pub(super) fn of(&self, peer: PeerId) -> Vec<ConnectionId> {

@@ -73,6 +73,10 @@ impl PendingDials {
         }
     }
 
+    pub(super) fn awaits_identify(&self, peer: PeerId) -> bool {
+        self.connected.iter().any(|dial| dial.peer == peer)
+    }
+
     pub(super) fn fail_connected(&mut self, ctx: &mut Context, peer: PeerId, answer: &CommandReply) {
         for dial in self.connected.extract_if(.., |dial| dial.peer == peer) {
             dial.waiter.finish(ctx, answer.clone());

@@ -224,9 +224,6 @@ impl Client {
     /// Sends a request and waits up to [`RESPONSE_TIMEOUT`] for the response.
     pub(in crate::node) async fn send_request(&mut self, kind: RpcKind, key: Key) -> Result<Response, Failure> {
         let result = lenient_timeout(RESPONSE_TIMEOUT, self.exchange(Request { kind, key })).await;
-        if result == Some(Err(Failure::NoProtocol)) {
-            let _ = timeout(IDENTIFY_TIMEOUT, self.wait_for_identify()).await;
-        }
         result.unwrap_or(Err(Failure::TimedOut)).map_err(|failure| self.refusal().unwrap_or(failure))
     }
 
@@ -327,6 +324,10 @@ impl Client {
                 self.identify_info = Some(IdentifyInfo { agent: info.agent_version, protocols });
                 self.is_identify_pending = false;
                 self.identified_at.get_or_insert_with(Instant::now);
+                if self.refusal().is_some() {
+                    self.connection = ClientConnection::Closed;
+                    return ClientEvent::Closed;
+                }
                 ClientEvent::Other
             }
             SwarmEvent::Behaviour(BehaviourEvent::Identify(identify::Event::Error { .. })) => {

@@ -3,22 +3,26 @@
 //! The refusing node responds only to identify, and lists the reason as its one protocol. kadscope understands that, and
 //! any other program sees a peer that serves no DHT. The node's own protocols never get the connection.
 
-use std::{io, time::Duration};
+use std::{collections::HashMap, future::pending, io, net::IpAddr, sync::Arc, time::Duration};
 
-use futures::{AsyncWriteExt as _, StreamExt as _, stream};
+use futures::{AsyncReadExt as _, AsyncWriteExt as _, StreamExt as _, stream};
 use libp2p::{
+    PeerId,
     core::muxing::{StreamMuxerBox, StreamMuxerExt as _, SubstreamBox},
     identify,
     identity::PublicKey,
 };
-use multistream_select::listener_select_proto;
+use parking_lot::Mutex;
 use prost::Message as _;
-use tokio::time::timeout;
+use tokio::time::{Instant, timeout};
 
+use super::negotiation::encode_proposal;
 use crate::dht::Failure;
 
 /// How long a caller gets to ask. kadscope then closes the connection itself.
 const TIMEOUT: Duration = Duration::from_secs(3);
+/// How long a host that has refused this node is not dialed.
+const REFUSAL_TTL: Duration = Duration::from_secs(30);
 
 #[derive(Clone, Copy, strum::EnumString, strum::IntoStaticStr)]
 pub(in crate::node) enum Refusal {
@@ -53,19 +57,55 @@ impl Refusal {
         let message = Identify { public_key: public_key.encode_protobuf(), protocols }.encode_length_delimited_to_vec();
         let streams = stream::poll_fn(|cx| muxer.poll_inbound_unpin(cx).map(Result::ok));
         let responses = streams.for_each_concurrent(None, |stream| async {
-            // This fails for the streams of all other protocols.
+            // The caller may have closed the stream.
             let _ = respond(stream, &message).await;
         });
         let _ = timeout(TIMEOUT, responses).await;
     }
 }
 
-async fn respond(stream: SubstreamBox, message: &[u8]) -> io::Result<()> {
-    // A caller whose push is refused would take this node for one without identify, and try it as a server.
-    let protocols = [identify::PROTOCOL_NAME, identify::PUSH_PROTOCOL_NAME];
-    let (protocol, mut stream) = listener_select_proto(stream, protocols).await?;
-    if protocol == identify::PROTOCOL_NAME {
-        stream.write_all(message).await?;
+/// Leaves the streams of all other protocols unanswered, because a caller would blame their refusal on the protocol.
+async fn respond(mut stream: SubstreamBox, message: &[u8]) -> io::Result<()> {
+    let expected = encode_proposal(identify::PROTOCOL_NAME.as_ref());
+    let mut proposal = vec![0; expected.len()];
+    stream.read_exact(&mut proposal).await?;
+    if proposal != expected {
+        return pending().await;
     }
+    stream.write_all(&[&proposal[..], message].concat()).await?;
     stream.close().await
+}
+
+/// Where this node has just been refused. Clones share their contents.
+///
+/// A peer may refuse it on one link and admit it on another. All addresses of a peer are dialed at once, so the next dial
+/// must leave out those that would win the race only to be refused.
+#[derive(Clone, Default)]
+pub(in crate::node) struct Refusals(Arc<Mutex<HashMap<(PeerId, IpAddr), RecentRefusal>>>);
+
+struct RecentRefusal {
+    failure: Failure,
+    expires_at: Instant,
+}
+
+impl Refusals {
+    pub(in crate::node) fn insert(&self, peer: PeerId, ip: IpAddr, failure: Failure) {
+        let mut refusals = self.0.lock();
+        refusals.retain(|_, refusal| refusal.expires_at > Instant::now());
+        refusals.insert((peer, ip), RecentRefusal { failure, expires_at: Instant::now() + REFUSAL_TTL });
+    }
+
+    pub(in crate::node) fn get(&self, peer: PeerId, ip: IpAddr) -> Option<Failure> {
+        let refusals = self.0.lock();
+        let refusal = refusals.get(&(peer, ip)).filter(|refusal| refusal.expires_at > Instant::now())?;
+        Some(refusal.failure.clone())
+    }
+
+    pub(in crate::node) fn has_peer(&self, peer: &PeerId) -> bool {
+        self.0.lock().iter().any(|((other, _), refusal)| other == peer && refusal.expires_at > Instant::now())
+    }
+
+    pub(in crate::node) fn forget(&self, peer: &PeerId) {
+        self.0.lock().retain(|(other, _), _| other != peer);
+    }
 }

@@ -202,6 +202,24 @@ fn terminals_of_one_machine_share_their_home() {
 }
 
 #[test]
+fn peer_that_refuses_one_address_is_reached_at_another() {
+    let Some(lan) = create_lan(2) else { return };
+    // At the node's second address, the caller comes from a subnet that the node does not have.
+    lan.run_ip(2, &["addr", "add", "10.98.0.2/24", "dev", "lan"]);
+    lan.run_ip(1, &["addr", "add", "10.98.0.1/32", "dev", "lan"]);
+    lan.run_ip(1, &["route", "add", "10.98.0.0/24", "dev", "lan"]);
+    let node = Laptop::start(&lan, 1, &PORT);
+    let id = node.wait_for("session")["peer"].as_str().expect("a peer ID").to_owned();
+    node.wait_for_all(&["/ip4/10.98.0.1/tcp/4001", "/ip4/10.99.0.1/tcp/4001"]);
+
+    let lines = ["10.98.0.1", "10.99.0.1"].map(|ip| format!("add {id} /ip4/{ip}/tcp/4001"));
+    for _ in 0..5 {
+        let (_, output) = run_script(&lan, 2, &["--no-mdns", "--ready", "0"], &[&lines[0], &lines[1], "put color red"]);
+        assert_contains(&output, "acknowledged by 1 of 1 peer");
+    }
+}
+
+#[test]
 fn named_network_still_spans_private_subnets() {
     let Some(lan) = lan_with_outsider() else { return };
     let network = ["--network", "ipfs-lan"];
