@@ -188,7 +188,7 @@ fn with_details<'a, 'row>(
     let has_connections = peers.iter().any(|peer| peer.format_direction().is_some());
 
     columns
-        .with(Column::text("direction").expendability(4).width(DIRECTION_WIDTH).only_if(has_connections), |row, _| {
+        .with(Column::text("direction").expendability(8).width(DIRECTION_WIDTH).only_if(has_connections), |row, _| {
             Some(Line::styled(row.peer?.format_direction()?, scene.theme.quiet))
         })
         .with(Column::number("seen").expendability(5).width(6), |row, _| Some(age(scene, row.peer?.last_seen?)))
