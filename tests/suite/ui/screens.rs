@@ -1,32 +1,14 @@
 //! Whole screens as text snapshots, and rules that hold for every screen at any size.
 
-mod busy_network;
-mod chart;
 mod colors;
 mod consistency;
-mod crawl;
-mod details;
-mod expiry;
-mod first_screens;
+mod diagrams;
 mod habits;
-mod help;
-mod ids;
-mod incoming;
-mod layout;
-mod lookups;
-mod main_screen;
-mod maps;
 mod mouse;
-mod names;
-mod narrow;
-mod networks;
-mod panel;
-mod panes;
-mod records;
+mod overview;
+mod pages;
 mod replays;
 mod scripts;
-mod simulation;
-mod small_network;
 mod truth;
 mod world;
 
@@ -62,6 +44,9 @@ use ratatui::{
     style::Color,
 };
 
+use diagrams::{chart, ids, lookups, maps, networks, simulation};
+use overview::{incoming, main_screen, names, panes, small_network};
+use pages::{crawl, details, records};
 use panes::{busy, demo_network, lonely};
 use world::{ASKED, Frame, World, answered, assert_hides, assert_shows, id, line_with, multiaddr, timestamp};
 

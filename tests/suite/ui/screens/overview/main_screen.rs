@@ -15,7 +15,7 @@ use super::{
 };
 use kadscope_engine::event::NodeIndex;
 
-pub(super) fn worlds() -> Vec<NamedWorld> {
+pub(crate) fn worlds() -> Vec<NamedWorld> {
     vec![
         ("main-running", lookups::running().at_prompt()),
         ("main-done", lookups::scored().at_prompt()),

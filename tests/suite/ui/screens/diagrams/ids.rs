@@ -39,7 +39,7 @@ fn after_lookup(has_decimal_ids: bool) -> World {
     world
 }
 
-pub(super) fn worlds() -> Vec<NamedWorld> {
+pub(crate) fn worlds() -> Vec<NamedWorld> {
     vec![
         ("ids-binary", after_lookup(false)),
         ("ids-decimal", after_lookup(true)),

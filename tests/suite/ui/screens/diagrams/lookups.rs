@@ -12,7 +12,7 @@ use super::{
     *,
 };
 
-pub(super) fn worlds() -> Vec<NamedWorld> {
+pub(crate) fn worlds() -> Vec<NamedWorld> {
     vec![
         ("lookup-running", running()),
         ("lookup-done", done()),
@@ -29,14 +29,14 @@ pub(super) fn worlds() -> Vec<NamedWorld> {
     ]
 }
 
-pub(super) fn running() -> World {
+pub(crate) fn running() -> World {
     let mut simulation = Simulation::new(Kind::Closest, "greeting");
     simulation.run(6);
     simulation.into_page()
 }
 
 /// Returns a finished put, during which some peers failed and one did not acknowledge the value.
-pub(super) fn done() -> World {
+pub(crate) fn done() -> World {
     let mut simulation = Simulation::new(Kind::Put, "greeting");
     simulation.is_dead = |number| number % 9 == 0;
     simulation.run_to_end();
@@ -63,7 +63,7 @@ fn checked() -> World {
 }
 
 /// Returns a put that missed some of the true closest nodes. One of them is behind a partition.
-pub(super) fn scored() -> World {
+pub(crate) fn scored() -> World {
     let key = Key::new("greeting");
     let mut world = demo_network(NODE_COUNT);
     let indices = world.demo.closest(&key.position(), 20, Some(&id(0)));
@@ -95,7 +95,7 @@ pub(super) fn scored() -> World {
     simulation.into_page()
 }
 
-pub(super) fn not_found() -> World {
+pub(crate) fn not_found() -> World {
     let mut simulation = Simulation::new(Kind::Get, "nothing");
     simulation.run_to_end();
     simulation.finish();
@@ -124,7 +124,7 @@ fn disjoint() -> World {
 }
 
 /// Returns a paused lookup whose second step found no closer peer.
-pub(super) fn paused() -> World {
+pub(crate) fn paused() -> World {
     let mut simulation = Simulation::paused(Kind::Get, "greeting");
     for _ in 0..2 {
         simulation.wait(12.0);

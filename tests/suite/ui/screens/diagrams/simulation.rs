@@ -10,49 +10,49 @@ use kadscope_engine::{
 use super::*;
 use kadscope_engine::event::{CommandId, NodeIndex};
 
-pub(super) const NODE_COUNT: u16 = 200;
+pub(crate) const NODE_COUNT: u16 = 200;
 /// The ID of the simulated query.
-pub(super) const QUERY: QueryId = QueryId(1);
+pub(crate) const QUERY: QueryId = QueryId(1);
 
-pub(super) struct Simulation {
-    pub(super) world: World,
-    pub(super) key: Key,
+pub(crate) struct Simulation {
+    pub(crate) world: World,
+    pub(crate) key: Key,
     /// The time of the latest event.
-    pub(super) seconds: f64,
+    pub(crate) seconds: f64,
     /// Whether the node with a number fails to respond.
-    pub(super) is_dead: fn(u16) -> bool,
+    pub(crate) is_dead: fn(u16) -> bool,
     /// Whether the node with a number is left out of all responses.
-    pub(super) is_hidden: Box<dyn Fn(u16) -> bool>,
+    pub(crate) is_hidden: Box<dyn Fn(u16) -> bool>,
 }
 
 impl Simulation {
     /// Starts a query in a demo network.
-    pub(super) fn new(kind: Kind, key: &str) -> Self {
+    pub(crate) fn new(kind: Kind, key: &str) -> Self {
         Self::start(demo_network(NODE_COUNT), kind, Key::new(key), 20)
     }
 
     /// Starts a query while queries are paused.
-    pub(super) fn paused(kind: Kind, key: &str) -> Self {
+    pub(crate) fn paused(kind: Kind, key: &str) -> Self {
         let mut world = demo_network(NODE_COUNT);
         world.apply(69.0, Event::Paused);
         Self::start(world, kind, Key::new(key), 20)
     }
 
     /// Creates a simulation whose query has not started yet.
-    pub(super) fn idle(mut world: World) -> Self {
+    pub(crate) fn idle(mut world: World) -> Self {
         let seconds = 70.0;
         world.now = timestamp(seconds);
         Self { world, key: Key::new(""), seconds, is_dead: |_| false, is_hidden: Box::new(|_| false) }
     }
 
-    pub(super) fn start(world: World, kind: Kind, key: Key, initial_peers: u16) -> Self {
+    pub(crate) fn start(world: World, kind: Kind, key: Key, initial_peers: u16) -> Self {
         let mut simulation = Self::idle(world);
         simulation.start_query(kind, key, initial_peers);
         simulation
     }
 
     /// Starts the query. Its lookup begins with the peers 1 to `initial_peers`.
-    pub(super) fn start_query(&mut self, kind: Kind, key: Key, initial_peers: u16) {
+    pub(crate) fn start_query(&mut self, kind: Kind, key: Key, initial_peers: u16) {
         let known = (1..=initial_peers).map(id).collect();
         let started = query_started(QUERY, kind, key.clone(), known);
         self.world.report_query(1, key.clone());
@@ -62,25 +62,25 @@ impl Simulation {
         self.key = key;
     }
 
-    pub(super) fn query(&self) -> &Query {
+    pub(crate) fn query(&self) -> &Query {
         self.world.state.queries.get(QUERY).expect("the query should have started")
     }
 
-    pub(super) fn closest_peers(&self) -> Vec<PeerId> {
+    pub(crate) fn closest_peers(&self) -> Vec<PeerId> {
         lookup(&self.world).closest_responders().map(|peer| peer.id).collect()
     }
 
-    pub(super) fn next_peers(&self) -> Vec<PeerId> {
+    pub(crate) fn next_peers(&self) -> Vec<PeerId> {
         lookup(&self.world).next_peers(timestamp(self.seconds))
     }
 
-    pub(super) fn wait(&mut self, seconds: f64) {
+    pub(crate) fn wait(&mut self, seconds: f64) {
         self.seconds += seconds;
         self.world.now = timestamp(self.seconds);
     }
 
     /// Reports one phase of a request.
-    pub(super) fn report(&mut self, kind: RpcKind, peer: PeerId, phase: Phase) {
+    pub(crate) fn report(&mut self, kind: RpcKind, peer: PeerId, phase: Phase) {
         let rpc = Rpc {
             key: Some(self.key.clone()),
             late: self.query().finished.is_some(),
@@ -90,7 +90,7 @@ impl Simulation {
     }
 
     /// Lets a peer fail, or return the 20 closest of the peers that it knows.
-    pub(super) fn respond(&mut self, peer: PeerId) {
+    pub(crate) fn respond(&mut self, peer: PeerId) {
         let number = number_of(&peer);
         self.wait(0.002 + f64::from(number % 7) * 0.000_7);
         if (self.is_dead)(number) {
@@ -109,7 +109,7 @@ impl Simulation {
     }
 
     /// Runs the lookup until it has no open requests, or until `max_responses` peers have responded or failed.
-    pub(super) fn run(&mut self, max_responses: usize) {
+    pub(crate) fn run(&mut self, max_responses: usize) {
         let mut open = VecDeque::new();
         for _ in 0..max_responses {
             for peer in self.next_peers() {
@@ -121,12 +121,12 @@ impl Simulation {
         }
     }
 
-    pub(super) fn run_to_end(&mut self) {
+    pub(crate) fn run_to_end(&mut self) {
         self.run(usize::MAX);
     }
 
     /// Makes one step of a paused query: a round of requests, the stores of a put, or the end.
-    pub(super) fn step(&mut self) {
+    pub(crate) fn step(&mut self) {
         let mut recipients = self.next_peers();
         if !recipients.is_empty() {
             for peer in &recipients {
@@ -146,7 +146,7 @@ impl Simulation {
     }
 
     /// Sends the value to peers. All acknowledge it, except for `failing`.
-    pub(super) fn store(&mut self, peers: &[PeerId], failing: Option<PeerId>) {
+    pub(crate) fn store(&mut self, peers: &[PeerId], failing: Option<PeerId>) {
         for peer in peers {
             self.report(RpcKind::PutValue, *peer, ASKED);
         }
@@ -158,7 +158,7 @@ impl Simulation {
         }
     }
 
-    pub(super) fn finish(&mut self) {
+    pub(crate) fn finish(&mut self) {
         self.wait(0.001);
         let Query { requests: asked, responses: answered, failures: failed, .. } = *self.query();
         let finished = NodeEvent::QueryFinished { query: QUERY, asked, answered, failed, outcome: Outcome::default() };
@@ -167,16 +167,16 @@ impl Simulation {
     }
 
     /// Returns the world with the page of the query open.
-    pub(super) fn into_page(self) -> World {
+    pub(crate) fn into_page(self) -> World {
         self.world.with_page(Page::Query(QUERY))
     }
 }
 
 /// Returns the current lookup of the simulated query.
-pub(super) fn lookup(world: &World) -> &Lookup {
+pub(crate) fn lookup(world: &World) -> &Lookup {
     world.state.queries.get(QUERY).and_then(Query::lookup).expect("the query should have started")
 }
 
-pub(super) fn number_of(peer: &PeerId) -> u16 {
+pub(crate) fn number_of(peer: &PeerId) -> u16 {
     (0..NODE_COUNT).find(|number| id(*number) == *peer).expect("the peer should be a simulated node")
 }

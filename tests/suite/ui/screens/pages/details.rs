@@ -14,7 +14,7 @@ use super::{panes::demo_network_with_k, *};
 
 const SIZE: Size = (120, 36);
 
-pub(super) fn worlds() -> Vec<NamedWorld> {
+pub(crate) fn worlds() -> Vec<NamedWorld> {
     vec![
         ("detail-peer", with_pending_peer(4).0.after(Action::ShowView(View::Pane(Pane::Peers)))),
         ("detail-bucket", with_countdown(4).after(Action::ShowView(View::Pane(Pane::Buckets)))),

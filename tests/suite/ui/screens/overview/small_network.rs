@@ -19,7 +19,7 @@ fn identify(world: &mut World, seconds: f64, number: u16, protocols: &[&str]) {
     world.apply(seconds, NodeEvent::Identified { peer: id(number), agent, protocols, addresses: Vec::new() });
 }
 
-pub(super) fn with_peers(count: u16) -> World {
+pub(crate) fn with_peers(count: u16) -> World {
     let mut world = World::real(true);
     world.apply(0.0, Event::Named { name: "alice".to_owned() });
     for number in 1..=count {

@@ -4,7 +4,7 @@ use kadscope_engine::dht::{RecordOrigin, StoredRecord};
 
 use super::{panes::lan, *};
 
-pub(super) fn worlds() -> Vec<NamedWorld> {
+pub(crate) fn worlds() -> Vec<NamedWorld> {
     vec![("incoming", stored_by_peer()), ("incoming-rate", busy_server())]
 }
 

@@ -29,7 +29,7 @@ fn with_names(names: &[&str]) -> World {
     world
 }
 
-pub(super) fn worlds() -> Vec<(&'static str, World)> {
+pub(crate) fn worlds() -> Vec<(&'static str, World)> {
     let mut world = with_names(&["my laptop", "bob", "a|ice", "bartholomewsmith"]);
     world.fill_routing_table(80.0, (1..=4).map(|number| Entry { peer: id(number), connected: true }));
     vec![("names", world)]

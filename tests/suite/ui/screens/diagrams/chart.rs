@@ -12,11 +12,11 @@ use kadscope_engine::{
 
 use super::{small_network::with_peers, *};
 
-pub(super) fn worlds_with_piles() -> Vec<NamedWorld> {
+pub(crate) fn worlds_with_piles() -> Vec<NamedWorld> {
     piles::worlds()
 }
 
-pub(super) fn worlds() -> Vec<NamedWorld> {
+pub(crate) fn worlds() -> Vec<NamedWorld> {
     let mut world = with_peers(4);
     world.state.session.k = 2;
     put(&mut world, 60.0, 1, 2);

@@ -89,7 +89,7 @@ fn crawled(world: World, start: f64, peers: u16, has_tables: bool) -> World {
 }
 
 /// Returns a finished crawl with an earlier one to compare with.
-pub(super) fn crawled_twice() -> World {
+pub(crate) fn crawled_twice() -> World {
     crawled(crawled(real_network(), 10.0, 50, false), 40.0, PEER_COUNT, true)
 }
 
@@ -179,7 +179,7 @@ fn providers_page(mut world: World) -> World {
     world.with_page(Page::Copies { key: Key::new("greeting"), kind: RecordKind::Provider })
 }
 
-pub(super) fn worlds() -> Vec<NamedWorld> {
+pub(crate) fn worlds() -> Vec<NamedWorld> {
     let empty_page = Page::Copies { key: Key::new("greeting"), kind: RecordKind::Value };
     vec![
         ("crawl-empty", real_network().with_pane(Pane::Nodes)),

@@ -88,7 +88,7 @@ fn with_records() -> World {
 }
 
 /// Returns a node that has sent and received requests for 50 seconds.
-pub(super) fn with_requests() -> World {
+pub(crate) fn with_requests() -> World {
     let mut world = with_records();
     world.start_query(40.0, 1, Kind::Get, "greeting");
     for n in 1..60_u16 {
@@ -172,7 +172,7 @@ fn record_id(world: &World, nth: usize) -> RecordId {
     world.state.records.iter().nth(nth).expect("the list is long enough").0
 }
 
-pub(super) fn worlds() -> Vec<NamedWorld> {
+pub(crate) fn worlds() -> Vec<NamedWorld> {
     let busy = with_records();
     let lamp = record_id(&busy, 4);
     let own = record_id(&busy, 6);

@@ -9,7 +9,7 @@ use super::*;
 
 /// Returns a demo network that stores a value, with stopped, silent and partitioned nodes.
 /// The three nodes closest to the key have no copy.
-pub(super) fn value_stored() -> World {
+pub(crate) fn value_stored() -> World {
     value_stored_under("greeting")
 }
 
@@ -86,7 +86,7 @@ fn building() -> World {
     world
 }
 
-pub(super) fn worlds() -> Vec<NamedWorld> {
+pub(crate) fn worlds() -> Vec<NamedWorld> {
     vec![
         ("network-held", value_stored()),
         ("network-idle", before_first_query()),

@@ -13,7 +13,7 @@ use kadscope_engine::{
 
 use super::*;
 
-pub(super) fn worlds() -> Vec<NamedWorld> {
+pub(crate) fn worlds() -> Vec<NamedWorld> {
     let filtered = |filter| busy().with_filter(filter).with_focus(Focus::Filter);
     vec![
         ("lonely", lonely()),
@@ -51,20 +51,20 @@ fn lan_address(number: u16) -> Multiaddr {
     multiaddr(&format!("/ip4/192.168.1.{}/tcp/4001", 10 + number % 200))
 }
 
-pub(super) fn identified(peer: PeerId, agent: &str, protocols: &[&str]) -> NodeEvent {
+pub(crate) fn identified(peer: PeerId, agent: &str, protocols: &[&str]) -> NodeEvent {
     let protocols = protocols.iter().map(ToString::to_string).collect();
     NodeEvent::Identified { peer, agent: agent.to_owned(), protocols, addresses: Vec::new() }
 }
 
 /// Returns a node that has just started on a local network, and has no peers.
-pub(super) fn lonely() -> World {
+pub(crate) fn lonely() -> World {
     let mut world = World::real(true);
     world.apply(0.1, NodeEvent::Listening { address: multiaddr("/ip4/192.168.1.7/tcp/40123") });
     world
 }
 
 /// Returns a demo network whose nodes are still starting.
-pub(super) fn building() -> World {
+pub(crate) fn building() -> World {
     let mut world = World::new(SessionInfo { nodes: 1_000, ..SessionInfo::new(id(0)) });
     world.demo = DemoNetwork::new(1_000);
     world.demo.started_count = 119;
@@ -72,11 +72,11 @@ pub(super) fn building() -> World {
 }
 
 /// Returns an idle demo network as n0 sees it, with a filled routing table, a few connections and an unreachable peer.
-pub(super) fn demo_network(node_count: u16) -> World {
+pub(crate) fn demo_network(node_count: u16) -> World {
     demo_network_with_k(node_count, 20)
 }
 
-pub(super) fn demo_network_with_k(node_count: u16, k: usize) -> World {
+pub(crate) fn demo_network_with_k(node_count: u16, k: usize) -> World {
     let mut world = World::new(SessionInfo { nodes: node_count.into(), k, ..SessionInfo::new(id(0)) });
     world.demo = DemoNetwork::new(node_count.into());
     world.demo.started_count = node_count.into();
@@ -116,7 +116,7 @@ fn connect_by_mdns(world: &mut World, number: u16, agent: &str, protocols: &[&st
 }
 
 /// Returns a local network in which mDNS found these peers. All of them are connected and in the routing table.
-pub(super) fn lan(numbers: impl IntoIterator<Item = u16>) -> World {
+pub(crate) fn lan(numbers: impl IntoIterator<Item = u16>) -> World {
     let mut world = lonely();
     let mut entries = Vec::new();
     for number in numbers {
@@ -129,7 +129,7 @@ pub(super) fn lan(numbers: impl IntoIterator<Item = u16>) -> World {
 
 /// Returns a local network with unusual peers: a client, one with a hostile agent, one whose announcement has expired,
 /// one that serves another DHT, one behind a relay, and one without an address.
-pub(super) fn mixed_lan() -> World {
+pub(crate) fn mixed_lan() -> World {
     let mut world = lonely();
     connect_by_mdns(&mut world, 1, "kadscope/0.1.0", &[PROTOCOL]);
     connect_by_mdns(&mut world, 2, "rust-libp2p/0.57.1", &[]);
@@ -240,7 +240,7 @@ fn rejected_by_kubo() -> World {
 }
 
 /// Returns a demo network with an automatic bootstrap, a successful put and get, a failed get, and a running lookup.
-pub(super) fn busy() -> World {
+pub(crate) fn busy() -> World {
     let mut world = demo_network(30);
     let bootstrap =
         query_started_by(Cause::Automatic, QueryId(1), Kind::Bootstrap, Key::new(id(0).to_bytes()), Vec::new());
@@ -280,12 +280,12 @@ fn query_selected() -> World {
     busy().with_selection(Pane::Queries, Row::Query(QueryId(4)))
 }
 
-pub(super) fn bucket_opened() -> World {
+pub(crate) fn bucket_opened() -> World {
     busy().with_selection(Pane::Buckets, Row::Peer(id(2)))
 }
 
 /// Returns the screen after typing `p` and pressing Tab twice.
-pub(super) fn completion_menu() -> World {
+pub(crate) fn completion_menu() -> World {
     busy().with_typed("p").after(Action::Complete).after(Action::Complete)
 }
 
@@ -433,7 +433,7 @@ fn peer_page_works_out_xor_distance() {
 
 /// Asserts that three consecutive lines show the first bytes of two hashes, and of their XOR.
 #[track_caller]
-pub(super) fn assert_shows_xor(screen: &str, first: Position, second: Position) {
+pub(crate) fn assert_shows_xor(screen: &str, first: Position, second: Position) {
     let bits = |byte: u8| format!("  {:04b} {:04b} ", byte >> 4, byte & 0xf);
     let first = first.bytes()[0];
     let second = second.bytes()[0];

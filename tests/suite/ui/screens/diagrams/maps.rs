@@ -8,7 +8,7 @@ use kadscope_engine::{
 
 use super::{panes::lan, simulation::Simulation, *};
 
-pub(super) fn worlds() -> Vec<NamedWorld> {
+pub(crate) fn worlds() -> Vec<NamedWorld> {
     vec![
         ("map", table_map(demo_network(200))),
         ("map-lookup", table_map(lookups::scored())),
