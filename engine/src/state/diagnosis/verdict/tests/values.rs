@@ -124,13 +124,6 @@ fn put_counts_acknowledgments_and_failures() {
         (3, StoreCheck::Same),
     ]);
     acknowledged_by_all.assert_success("put k: acknowledged by 20 of 20 peers, 2 of which did not actually store it");
-    after_lookup()
-        .respond(RpcKind::PutValue, 1..=2)
-        .finish_and_check([(1, StoreCheck::Different), (2, StoreCheck::Different)])
-        .assert_failure(
-            "put k: acknowledged by 2 of 2 peers, 2 of which did not actually store it; kept here only. The peers kept \
-             a different value, which another node may have put at the same time; run `get` to see it",
-        );
     start_put().fail(RpcKind::FindNode, 1..=3, TIMEOUT).finish().assert_failure(
         "put k: kept here only. No response from 3 peers (timed out). Use `dial` to check whether they are reachable",
     );
@@ -237,6 +230,18 @@ fn replication_keeps_counts_missing_from_kad() {
     assert_eq!(query.requests, 5);
     assert_eq!(query.responses, 4);
     assert_eq!(query.failures, 1);
+}
+
+#[test]
+fn put_that_loses_a_race_blames_no_store() {
+    start_put()
+        .respond(RpcKind::FindNode, 1..=2)
+        .respond(RpcKind::PutValue, 1..=2)
+        .finish_and_check([(1, StoreCheck::Different), (2, StoreCheck::Different)])
+        .assert_failure(
+            "put k: acknowledged by 2 of 2 peers, 2 of which did not actually store it; kept here only. The peers kept \
+             a different value, which another node may have put at the same time; run `get` to see it",
+        );
 }
 
 #[test]
