@@ -92,8 +92,8 @@ pub struct Log {
     /// When the node last reported its session.
     observed_since: Timestamp,
     told: ToldCopies,
-    /// Whether a command has been entered. The demo nodes that start before that are the initial network.
-    has_command: bool,
+    /// Whether a command may have changed a demo network. The nodes that start before that are the initial ones.
+    has_demo_command: bool,
     faults: Arc<NetworkFaults>,
 }
 
@@ -107,7 +107,7 @@ impl Log {
             earlier_queries: BTreeMap::new(),
             observed_since: Timestamp::default(),
             told: ToldCopies::default(),
-            has_command: false,
+            has_demo_command: false,
             faults: Arc::default(),
         }
     }
@@ -127,10 +127,6 @@ impl Log {
 
     pub(super) fn on_session(&mut self, now: Timestamp) {
         self.observed_since = now;
-    }
-
-    pub(super) fn on_command(&mut self) {
-        self.has_command = true;
     }
 
     /// Adds an entry. Only a snapshot tells of a time before that of the newest one.

@@ -4,7 +4,7 @@ use std::{collections::BTreeMap, sync::Arc};
 
 use super::{EntryKind, Log, Response};
 use crate::{
-    command::parse_node_index,
+    command::{Command, Context, parse, parse_node_index},
     dht::{PeerId, Timestamp},
     event::{NetworkFaults, NodeIndex},
     state::Queries,
@@ -33,9 +33,16 @@ pub enum DemoChangeKind {
 }
 
 impl Log {
-    /// Logs that a node has stopped or started. Nodes that do so one after another share an entry.
+    pub(in crate::state) fn on_command(&mut self, line: &str) {
+        let command = parse(line, Context::syntax_only());
+        self.has_demo_command |= !matches!(command, Ok(Command::Node(_) | Command::Session(_)));
+    }
+
+    /// Logs that a node has stopped or started. Nodes that do so one after another share an entry. During churn, such
+    /// entries would crowd out the queries.
     pub(in crate::state) fn on_demo_node(&mut self, name: &str, kind: DemoChangeKind, now: Timestamp) -> bool {
-        let Some(node) = parse_node_index(name).filter(|_| self.has_command) else { return false };
+        let is_news = self.has_demo_command && self.faults.churn_per_minute == 0;
+        let Some(node) = parse_node_index(name).filter(|_| is_news) else { return false };
         if let Some(EntryKind::Demo(earlier)) = self.latest(now)
             && earlier.kind == kind
         {
@@ -53,7 +60,7 @@ impl Log {
 
     /// Logs a new partition, which is the last of the list, or the end of all.
     pub(in crate::state) fn on_faults(&mut self, faults: &Arc<NetworkFaults>, now: Timestamp) -> bool {
-        let is_news = self.has_command && faults.partitions != self.faults.partitions;
+        let is_news = self.has_demo_command && faults.partitions != self.faults.partitions;
         self.faults = Arc::clone(faults);
         match faults.partitions.last() {
             _ if !is_news => {}

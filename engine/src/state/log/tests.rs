@@ -6,7 +6,7 @@ use crate::{
         Cause, Digest, Key, Kind, NodeEvent, Outcome, Phase, Reply, Rpc, RpcKind, SessionInfo, Stamp, StoredRecord,
         Version,
     },
-    event::{Arrival, CommandId, Delivery, Event, Receipt, StoreOutcome},
+    event::{Arrival, CommandId, Delivery, Event, NetworkFaults, Receipt, StoreOutcome},
     state::State,
     testing::{at_millis, at_secs, inbound_rpc, outbound_rpc, peer, query_started, query_started_by},
 };
@@ -250,9 +250,22 @@ fn log_is_bounded_across_selections() {
 #[test]
 fn initial_demo_nodes_are_no_news_and_a_mass_exit_is_one_entry() {
     let mut state = State::new(SessionInfo { nodes: 5_000, ..SessionInfo::new(peer(OWN)) });
+    apply(&mut state, 0, [Event::Command { command_id: CommandId(0), line: "put color blue".to_owned() }]);
     apply(&mut state, 0, [Event::NodeStarted { name: "n1".to_owned(), peer: peer(1), decimal: false }]);
     apply(&mut state, 1, [Event::Command { command_id: CommandId(1), line: "kill 60%".to_owned() }]);
     let stopped = peer(1);
     apply(&mut state, 1, (1..=3_000).map(|index| Event::NodeStopped { name: format!("n{index}"), peer: stopped }));
     assert_eq!(groups(&state), ["3000 Stopped"]);
+}
+
+#[test]
+fn churn_does_not_split_a_query() {
+    let mut state = State::new(SessionInfo { nodes: 30, ..SessionInfo::new(peer(OWN)) });
+    let faults = NetworkFaults { churn_per_minute: 60, ..NetworkFaults::default() };
+    apply(&mut state, 1, [Event::Command { command_id: CommandId(1), line: "churn 60".to_owned() }]);
+    apply(&mut state, 1, [Event::NetworkFaults(faults.into())]);
+    apply(&mut state, 2, start_put(1, "blue"));
+    apply(&mut state, 2, [Event::NodeStopped { name: "n6".to_owned(), peer: peer(6) }]);
+    apply(&mut state, 2, [request(1, RpcKind::FindNode, ALICE, ASKED)]);
+    assert_eq!(groups(&state), ["query, alice Awaited"]);
 }
