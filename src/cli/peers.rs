@@ -133,7 +133,7 @@ impl<'a> PeerFile<'a> {
                 file.addresses.push(Located { value: address, line_number });
                 continue;
             }
-            file.add_line(&split_words(&text).collect::<Vec<_>>(), line_number)?;
+            file.add_line(&text, line_number)?;
         }
 
         file.json = JsonPeers::parse(&whole_text);
@@ -142,8 +142,11 @@ impl<'a> PeerFile<'a> {
         Ok(file)
     }
 
-    fn add_line(&mut self, words: &[&str], line_number: usize) -> Result<(), String> {
-        if let (Some(owner), [word]) = (self.heading, words)
+    fn add_line(&mut self, line: &str, line_number: usize) -> Result<(), String> {
+        // With keys, as in YAML, the order of lines does not say what belongs together.
+        let words: Vec<&str> = split_words(line).collect();
+        let bare_words = if words.iter().any(|word| is_key(word)) { &[] } else { words.as_slice() };
+        if let (Some(owner), [word]) = (self.heading, bare_words)
             && let Some(address) = name::parse_typed_address(word)
         {
             let address = address.with_p2p(owner).unwrap_or_else(|of_other_peer| of_other_peer);
@@ -151,12 +154,12 @@ impl<'a> PeerFile<'a> {
             return Ok(());
         }
 
-        self.heading = match words {
+        self.heading = match bare_words {
             [id] => parse_id(id),
             [id, count] if count.parse::<usize>().is_ok() => parse_id(id),
             _ => None,
         };
-        words.iter().try_for_each(|word| self.add_word(word, line_number))
+        words.iter().filter(|word| !is_key(word)).try_for_each(|word| self.add_word(word, line_number))
     }
 
     fn add_word(&mut self, word: &str, line_number: usize) -> Result<(), String> {
@@ -274,7 +277,7 @@ fn looks_like_address(word: &str) -> bool {
 fn split_words(line: &str) -> impl Iterator<Item = &str> {
     line.split(|c: char| c.is_whitespace() || "\"'“”‘’`,;=[](){}<>|".contains(c))
         .take_while(|word| !word.starts_with('#'))
-        .filter(|word| !word.is_empty() && !is_list_marker(word) && !is_key(word))
+        .filter(|word| !word.is_empty() && !is_list_marker(word))
 }
 
 fn is_list_marker(word: &str) -> bool {
@@ -472,6 +475,12 @@ mod tests {
             assert_eq!(found, expected, "{list}");
             assert_eq!(warning(&list).is_some(), has_warning, "{list}");
         }
+    }
+
+    #[test]
+    fn id_in_yaml_is_not_paired_with_the_next_line() {
+        let list = format!("peer_id: {PEER_ID}\napi: /ip4/127.0.0.1/tcp/5001\nswarm: /ip4/192.0.2.7/tcp/4001\n");
+        addresses(&list).expect_err("no address has an ID");
     }
 
     #[test]
