@@ -95,9 +95,16 @@ impl Narrator<'_> {
         entries.node() == self.scene.state.session.peer
     }
 
+    /// Returns whether this node still lists a query. After a restart, its number belongs to another one.
+    fn is_listed(&self, query: &Query, entries: &log::Group) -> bool {
+        let listed = self.scene.state.queries.get(query.id);
+        self.is_own(entries) && listed.is_some_and(|listed| listed.started == query.started)
+    }
+
     pub(super) fn is_followed(&self, entries: &log::Group) -> bool {
-        self.is_own(entries)
-            && self.followed.zip(entries.query).is_some_and(|(followed, query)| followed.id == query.id)
+        self.followed
+            .zip(entries.query)
+            .is_some_and(|(followed, query)| followed.id == query.id && self.is_listed(query, entries))
     }
 
     fn is_other_key(&self, key: &Key) -> bool {
@@ -131,7 +138,7 @@ impl Narrator<'_> {
             glyph: query_status::glyph(scene, query),
             titles: self.query_titles(query, entries),
             style: if is_followed { scene.theme.strong } else { Style::new() },
-            target: self.is_own(entries).then_some(ClickTarget::Lookup(query.id, None)),
+            target: self.is_listed(query, entries).then_some(ClickTarget::Lookup(query.id, None)),
             ..blank
         };
         if !is_followed && (is_background(query) || self.is_other_key(&query.key)) {
