@@ -197,7 +197,7 @@ fn describe_failure(failure: &Failure) -> Description {
 fn describe_empty(kind: RpcKind) -> Description {
     match kind {
         RpcKind::GetValue => describe(Outcome::Other, &["had no copy", "had none"]),
-        RpcKind::GetProviders => describe(Outcome::Other, &["knew no provider", "knew none"]),
+        RpcKind::GetProviders => describe(Outcome::Other, &["returned no provider", "no provider"]),
         _ => describe(Outcome::Other, &["knew none closer", "had no lead"]),
     }
 }

@@ -211,7 +211,7 @@ impl<'a> Painter<'a> {
         let wordings = if sent == count {
             [format!("{count} more {verb} sent, but not needed"), format!("{count} more sent, not needed")]
         } else if sent == 0 {
-            [format!("{count} more {verb} not needed, and not sent"), format!("{count} more {verb} not sent")]
+            [format!("{count} more {verb} not needed, and not sent"), format!("{count} more not needed or sent")]
         } else {
             [format!("{count} more not needed, {sent} of them sent"), format!("{count} more not needed, {sent} sent")]
         };
