@@ -209,7 +209,8 @@ impl Controller {
                 is_pause && is_accepted
             }
             Err(error) => {
-                self.reject_quoting(line, error.to_string());
+                let has_value = notices::may_have_value(&line);
+                self.reject_quoting(line, error.to_string(), has_value);
                 false
             }
         }
@@ -217,6 +218,7 @@ impl Controller {
 
     /// Queues a command, and returns whether it was accepted. Its result is an event, which all viewers receive.
     fn enqueue(&mut self, line: String, command: Command) -> bool {
+        let has_value = matches!(command, Command::Node(NodeCommand::Put { .. }));
         match self.commands.submit_in_key_order(line.clone(), command) {
             Ok(command_id) => {
                 if let Some((_, message)) = self.commands.hub.waiting_notice().filter(|(id, _)| *id == command_id) {
@@ -225,7 +227,7 @@ impl Controller {
                 true
             }
             Err(reason) => {
-                self.reject_quoting(line, reason);
+                self.reject_quoting(line, reason, has_value);
                 false
             }
         }
@@ -236,9 +238,9 @@ impl Controller {
     }
 
     /// Rejects a command for a reason that may quote it.
-    fn reject_quoting(&mut self, line: String, reason: String) {
+    fn reject_quoting(&mut self, line: String, reason: String, has_value: bool) {
         let reason = Message::from(reason);
-        let reason = if notices::may_have_value(&line) { reason.into_value() } else { reason };
+        let reason = if has_value { reason.into_value() } else { reason };
         self.reject(line, reason);
     }
 
