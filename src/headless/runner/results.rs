@@ -169,5 +169,7 @@ fn is_still_joining(state: &State) -> bool {
         .notices
         .newest_first()
         .any(|notice| matches!(notice.kind, NoticeKind::Warning(Warning::PeerNotReached { .. })));
-    !has_failed_address && state.peers.iter().all(|peer| peer.last_failure.is_none() && peer.is_server != Some(false))
+    !has_failed_address
+        && state.explain_ipv6_only().is_none()
+        && state.peers.iter().all(|peer| peer.last_failure.is_none() && peer.is_server != Some(false))
 }
