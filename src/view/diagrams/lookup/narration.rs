@@ -247,7 +247,7 @@ fn found_value(scene: &Scene, query: &Query) -> Option<String> {
         ""
     } else if !query.differs_only_here() {
         " Other peers have a different value."
-    } else if scene.state.records.find_value(&query.key).is_some_and(|own| own.changed_at > Some(query.started)) {
+    } else if scene.state.records.find_value(&query.key).is_none_or(|own| own.changed_at > Some(query.started)) {
         " This node had a different value."
     } else {
         " This node has a different value."
