@@ -168,10 +168,10 @@ async fn viewer_shows_lookup_live_from_socket_and_from_file() {
     for viewer in [&socket_viewer, &file_viewer] {
         viewer.wait_for("put answer: acknowledged by ");
         viewer.wait_for_screen("two arrows with a value", |screen| {
-            screen.lines().filter(|line| line.contains("▶■") || line.contains("■◀")).count() >= 2
+            screen.lines().filter(|line| line.contains("PUT_VALUE") && line.contains(['▶', '◀'])).count() >= 2
         });
         // The quorum is one, so the second acknowledgment may arrive too late to be shown.
-        viewer.wait_for("stored it");
+        viewer.wait_for("acknowledged it");
     }
 
     socket_viewer.type_line("get answer");

@@ -178,7 +178,7 @@ fn viewer_does_not_wait_for_a_node_that_is_gone() {
     let mut viewer = server.attach();
     viewer.wait_for("Routing table · 1 peer");
     peer.signal("STOP");
-    viewer.run(&format!("get --output {} color", server.path("value")), "hash of “color”");
+    viewer.run(&format!("get --output {} color", server.path("value")), "GET_VALUE");
     server.signal("KILL");
     viewer.wait_for("lost the connection");
 
