@@ -3,6 +3,7 @@
 use std::collections::HashSet;
 
 use fastrand::Rng;
+use kadscope::ui::ChartStatus;
 use kadscope_engine::{
     format::format_peer_count,
     glossary::GLOSSARY,
@@ -97,7 +98,12 @@ async fn run_session(seed: u64, command_count: usize, timeouts: Timeouts) {
 fn check_screens(world: &World) {
     for (width, height) in MAIN_SIZES {
         let frame = world.draw(width, height, &Theme::color());
-        check_listed_queries(world, &frame);
+        if matches!(frame.drawn.chart, ChartStatus::Shown { .. }) {
+            let with_list = world.clone().with_pane(Pane::Queries);
+            check_listed_queries(&with_list, &with_list.draw(width, height, &Theme::color()));
+        } else {
+            check_listed_queries(world, &frame);
+        }
         check_names(world, &frame.text());
         check_glyphs(&frame.text());
     }
@@ -211,7 +217,8 @@ fn check_counts(world: &World, query: &Query) {
     }
     assert_eq!(results.iter().map(|(count, _)| count).sum::<usize>(), count(" attempted"), "{page}");
 
-    let main_frame = world.draw(250, 70, &Theme::color());
+    // A window of this size has the chart until the list has the focus.
+    let main_frame = world.clone().with_pane(Pane::Queries).draw(250, 70, &Theme::color());
     let is_row = |target: &ClickTarget| matches!(target, ClickTarget::Row(_, Row::Query(id), _) if *id == query.id);
     let (area, _) = main_frame.drawn.click_targets.iter().find(|(_, target)| is_row(target)).expect("no row");
     let main_screen = main_frame.text();
