@@ -215,8 +215,10 @@ impl Config {
     }
 
     fn listens_at(&self, address: &Multiaddr) -> bool {
-        let own_ip = transport::ip_address(address).filter(|_| transport::is_on_this_machine(address));
-        own_ip.is_some_and(|ip| {
+        if !transport::is_on_this_machine(address) {
+            return false;
+        }
+        transport::ip_address(address).is_some_and(|ip| {
             transport::resolve_unspecified(&self.listen, ip).contains(&strip_peer_id(address.clone()))
         })
     }
@@ -295,7 +297,9 @@ impl Config {
         if mdns != MdnsChoice::On {
             self.home = data.read_home().as_deref().and_then(Home::parse);
         }
-        if let Some(home) = self.home.filter(|_| !mdns.is_on()) {
+        if !mdns.is_on()
+            && let Some(home) = self.home
+        {
             self.warnings.push(Warning::Data(DataWarning::Confined { subnet: home.subnet().to_string() }));
         }
 

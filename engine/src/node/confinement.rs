@@ -121,7 +121,9 @@ impl Confinement {
             self.judge_connected_peers(ctx, peers);
             peers.redial_refused_peers();
         }
-        if let Some(home) = self.shared_home.filter(|_| news.has_moved) {
+        if news.has_moved
+            && let Some(home) = self.shared_home
+        {
             self.reported_subnets.clear();
             ctx.warn(Warning::HomeMoved { subnet: home.subnet().to_string() });
         }

@@ -253,7 +253,9 @@ impl Peers {
         }
 
         let was_kept = release_peer(ctx, peer);
-        if let Some(connected) = connected.filter(|_| !failure.is_confinement()) {
+        if !failure.is_confinement()
+            && let Some(connected) = connected
+        {
             let has_left = connected.has_left(failure);
             if has_left {
                 ctx.kad().store_mut().on_peer_gone(peer);

@@ -92,7 +92,9 @@ fn push_local_node_events(state: &State, now: Timestamp, events: &mut Vec<Event>
     events.extend(state.network.clone().map(Event::Network));
     events.extend(state.stores_only_signed_values.then_some(Event::SignedValuesOnly));
     events.extend(state.mdns_off_reason.map(|reason| Event::MdnsOff { reason }));
-    events.extend(state.is_away.then_some(Event::Away { is_away: true }));
+    if state.is_away {
+        events.push(Event::Away { is_away: true });
+    }
     events.extend(state.traffic.map(|report| Event::Traffic(report.totals)));
     events.extend(state.lan_address.map(|address| Event::LanAddress { address }));
     for address in &state.listen_addresses {

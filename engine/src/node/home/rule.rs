@@ -113,9 +113,10 @@ impl Situation<'_> {
     pub(super) fn judge(self, location: Location, standing: Standing) -> Verdict {
         let Location::At(ip) = location else {
             // A new node on this machine may already be talking to the network that the machine is in.
-            let is_safe = standing == Standing::Known || self.home.is_none();
-            let best = self.links.iter().map(|link| self.judge_link(link)).min();
-            return best.filter(|_| !is_safe).unwrap_or(Verdict::Admitted);
+            if standing == Standing::Known || self.home.is_none() {
+                return Verdict::Admitted;
+            }
+            return self.links.iter().map(|link| self.judge_link(link)).min().unwrap_or(Verdict::Admitted);
         };
         let links = self.links.iter().filter(|link| link.contains(ip));
         match links.map(|link| self.judge_link(link)).min() {

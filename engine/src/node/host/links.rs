@@ -93,13 +93,16 @@ fn can_broadcast(interface: &Interface) -> bool {
 }
 
 fn to_link(interface: &Interface) -> Option<Link> {
+    if !can_broadcast(interface) {
+        return None;
+    }
     let route = match &interface.gateway {
         None => Route::None,
         Some(_) if interface.default => Route::Default,
         Some(_) => Route::Gateway,
     };
     let mac = interface.gateway.as_ref().map(|gateway| gateway.mac_addr).filter(|mac| *mac != MacAddr::zero());
-    Link::new(interface.ip_addrs_with_prefix(), mac.map(digest_mac), route).filter(|_| can_broadcast(interface))
+    Link::new(interface.ip_addrs_with_prefix(), mac.map(digest_mac), route)
 }
 
 fn to_plain_link(interface: &if_addrs::Interface) -> Option<Link> {

@@ -16,7 +16,7 @@ use crate::dht::Failure;
 impl Kademlia {
     pub(super) fn dial_early(&mut self, id: QueryId, peer: PeerId) {
         let is_needed = self.connections.newest(&peer).is_none() && !self.is_busy(&peer);
-        if let Some(query) = self.queries.get_mut(&id).filter(|_| is_needed) {
+        if is_needed && let Some(query) = self.queries.get_mut(&id) {
             query.early_dials.insert(peer, None);
             self.pending_events.push_back(ToSwarm::Dial { opts: DialOpts::peer_id(peer).build() });
         }
@@ -52,16 +52,17 @@ impl Kademlia {
 
         let is_for_query =
             self.is_busy(&peer) || self.queries.values().any(|query| query.early_dials.contains_key(&peer));
-        if let Some(guesses) = self.guesses.as_ref().filter(|_| is_for_query) {
+        if is_for_query && let Some(guesses) = &self.guesses {
             guesses.on_dial_started(peer);
         }
         true
     }
 
-    /// Only the lookup that has dialed early uses its failure. Any other may have come long after it.
+    /// Returns why an early dial failed, if only its own lookup waits for the peer. For a later lookup, that failure may
+    /// be out of date.
     fn take_early_failure(&mut self, peer: PeerId) -> Option<Failure> {
         let mut requests = self.requests.keys().filter(|request| request.peer == peer);
-        let id = requests.next().filter(|_| requests.next().is_none())?.query;
-        self.queries.get_mut(&id)?.early_dials.get_mut(&peer)?.take()
+        let (Some(request), None) = (requests.next(), requests.next()) else { return None };
+        self.queries.get_mut(&request.query)?.early_dials.get_mut(&peer)?.take()
     }
 }

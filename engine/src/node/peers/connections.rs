@@ -69,7 +69,7 @@ impl Connections {
         self.0.get(&id)?.remote_ip
     }
 
-    pub(super) fn of(&self, peer: PeerId) -> Vec<ConnectionId> {
+    pub(super) fn ids_for_peer(&self, peer: PeerId) -> Vec<ConnectionId> {
         self.0.iter().filter(|(_, connection)| connection.peer == peer).map(|(id, _)| *id).collect()
     }
 

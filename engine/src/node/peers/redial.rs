@@ -539,7 +539,9 @@ impl Peers {
                 Target::Bootstrap(address) => self.on_bootstrap_failed(ctx, &target, address, failure),
                 Target::Peer(_) | Target::Announced(_) => self.redials.on_dial_failed(&target),
             }
-            if let Some(redial) = self.redials.entries.get_mut(&target).filter(|_| failure.is_confinement()) {
+            if failure.is_confinement()
+                && let Some(redial) = self.redials.entries.get_mut(&target)
+            {
                 redial.on_refused(failure);
             }
             return;

@@ -10,7 +10,7 @@ use crate::{
 
 impl Peers {
     pub(in crate::node) fn part_with(&mut self, ctx: &mut Context, peer: PeerId, failure: &Failure) {
-        for id in self.connections.of(peer) {
+        for id in self.connections.ids_for_peer(peer) {
             self.force_close(ctx, id, failure.clone());
         }
     }

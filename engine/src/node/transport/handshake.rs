@@ -60,7 +60,7 @@ impl Handshaker {
             noise: noise::Config::new(identity).map_err(io::Error::other)?,
             tls: tls::Config::new(identity).map_err(io::Error::other)?,
             // Only the ordinary handshake can tell that the keys differ.
-            guesses: guesses.filter(|_| swarm_key.is_none()),
+            guesses: if swarm_key.is_some() { None } else { guesses },
             swarm_key,
         })
     }

@@ -19,8 +19,8 @@ use tokio::time::{Instant, timeout};
 use super::negotiation::encode_proposal;
 use crate::dht::Failure;
 
-/// How long a caller gets to ask. kadscope then closes the connection itself.
-const TIMEOUT: Duration = Duration::from_secs(3);
+/// How long a refused caller has to send its identify request. kadscope then closes the connection itself.
+const IDENTIFY_TIMEOUT: Duration = Duration::from_secs(3);
 /// How long a host that has refused this node is not dialed.
 const REFUSAL_TTL: Duration = Duration::from_secs(30);
 
@@ -60,7 +60,7 @@ impl Refusal {
             // The caller may have closed the stream.
             let _ = respond(stream, &message).await;
         });
-        let _ = timeout(TIMEOUT, responses).await;
+        let _ = timeout(IDENTIFY_TIMEOUT, responses).await;
     }
 }
 

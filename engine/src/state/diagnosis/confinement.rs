@@ -42,9 +42,11 @@ impl State {
             ));
         }
         // A client is usually a script, which ends before anyone can dial it.
-        let advice = match self.outward_listen_address().filter(|_| self.session.mode == Mode::Server) {
-            Some(address) => format!("Its user can admit you with `dial {}`", format_short_address(address)),
-            None => "Start a plain `kadscope` here, which its user can admit with `dial`".to_owned(),
+        let advice = match self.outward_listen_address() {
+            Some(address) if self.session.mode == Mode::Server => {
+                format!("Its user can admit you with `dial {}`", format_short_address(address))
+            }
+            _ => "Start a plain `kadscope` here, which its user can admit with `dial`".to_owned(),
         };
         Some(format!("a peer {reason}. {advice}"))
     }
@@ -71,7 +73,10 @@ impl State {
                 format_short_address(address)
             ));
         }
-        // Without any request, the result has this as its cause.
-        self.explain_confinement().filter(|_| query.requests > 0).map(|reason| uppercase_first(&reason))
+        // The result of a query without requests already gives this reason.
+        if query.requests == 0 {
+            return None;
+        }
+        self.explain_confinement().map(|reason| uppercase_first(&reason))
     }
 }

@@ -203,7 +203,7 @@ fn observed_verdict(query: &Query, state: &State) -> Verdict {
         Kind::Bootstrap => bootstrap_verdict(query, state),
     };
     let is_not_found = verdict.code == OutcomeCode::NotFound;
-    let confinement = state.explain_confined_query(query).filter(|_| !verdict.is_ok());
+    let confinement = if verdict.is_ok() { None } else { state.explain_confined_query(query) };
     let text = &mut verdict.text;
 
     append_sentence(text, confinement);

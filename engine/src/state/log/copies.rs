@@ -136,8 +136,9 @@ impl Log {
 }
 
 impl State {
-    /// Notes that an entry tells that `node` holds a value. It explains what the watch has seen of that `since`.
-    pub(super) fn tell_copy(&mut self, node: PeerId, key: &Key, digest: Digest, since: Timestamp) {
+    /// Notes that an entry already shows that `node` holds a value, so that the watch adds none for it. If the watch has
+    /// added one at or after `since`, that is removed.
+    pub(super) fn mark_copy_as_logged(&mut self, node: PeerId, key: &Key, digest: Digest, since: Timestamp) {
         let slot = slot(node, key);
         let is_seen = self.key_watch.response(key, &node).is_some_and(|held| held.digest() == Some(digest));
         if is_seen {
@@ -167,11 +168,13 @@ impl State {
     pub(in crate::state) fn log_arrival(&mut self, arrival: &Arrival, now: Timestamp) -> bool {
         let Arrival { ref key, from, delivery, digest, outcome, .. } = *arrival;
         let preview = arrival.preview.as_deref().map(|text| Preview::from(truncate_chars(text, MAX_PREVIEW_CHARS)));
-        if let Some(preview) = preview.clone().filter(|_| self.key_watch.key() == Some(key)) {
-            self.previews.insert_text(digest, preview);
+        if self.key_watch.key() == Some(key)
+            && let Some(preview) = &preview
+        {
+            self.previews.insert_text(digest, preview.clone());
         }
         if outcome.is_stored() {
-            self.tell_copy(self.session.peer, key, digest, now);
+            self.mark_copy_as_logged(self.session.peer, key, digest, now);
         }
         if delivery == Delivery::Handover {
             return false;
@@ -180,7 +183,7 @@ impl State {
         if delivery == Delivery::Put {
             // A publisher stores its value before its lookup, so the watch can see it there long before it arrives.
             let is_news = matches!(outcome, StoreOutcome::Stored | StoreOutcome::Replaced);
-            self.tell_copy(from, key, digest, if is_news { Timestamp::default() } else { now });
+            self.mark_copy_as_logged(from, key, digest, if is_news { Timestamp::default() } else { now });
             if is_news {
                 self.log.withdraw_update(key, digest, now);
             }
@@ -196,7 +199,7 @@ impl State {
         let has_versions = !self.session.is_demo() && self.session.program.is_none();
         match (how, stored.from, self.records.find_value(key)) {
             (RecordOrigin::Typed, ..) if has_versions => {
-                self.tell_copy(self.session.peer, key, Digest::new(value), now);
+                self.mark_copy_as_logged(self.session.peer, key, Digest::new(value), now);
             }
             (RecordOrigin::Put | RecordOrigin::Replicated, Some(from), Some(record)) if !has_versions => {
                 let outcome = if record.changed_at == Some(now) {
@@ -221,7 +224,7 @@ impl State {
     /// Notes that a handover has given this node's value to a peer.
     pub(in crate::state) fn log_handover(&mut self, key: &Key, peer: PeerId) {
         if let Some(digest) = self.own_digest(key) {
-            self.tell_copy(peer, key, digest, Timestamp::default());
+            self.mark_copy_as_logged(peer, key, digest, Timestamp::default());
         }
     }
 }

@@ -41,8 +41,10 @@ impl Log {
     /// Logs that a node has stopped or started. Nodes that do so one after another share an entry. During churn, such
     /// entries would crowd out the queries.
     pub(in crate::state) fn on_demo_node(&mut self, name: &str, kind: DemoChangeKind, now: Timestamp) -> bool {
-        let is_news = self.has_demo_command && self.faults.churn_per_minute == 0;
-        let Some(node) = parse_node_index(name).filter(|_| is_news) else { return false };
+        if !self.has_demo_command || self.faults.churn_per_minute > 0 {
+            return false;
+        }
+        let Some(node) = parse_node_index(name) else { return false };
         if let Some(EntryKind::Demo(earlier)) = self.latest(now)
             && earlier.kind == kind
         {

@@ -279,7 +279,7 @@ impl State {
         let Some(key) = self.queries.get(id).map(|query| query.key.clone()) else { return };
         let Some(request) = self.log.request_mut(id, peer, RpcKind::GetValue) else { return };
         request.response = Response::Value(preview_if_plain(&key, value));
-        self.tell_copy(peer, &key, Digest::new(value), now);
+        self.mark_copy_as_logged(peer, &key, Digest::new(value), now);
     }
 
     /// Logs what a peer holds after a `PUT_VALUE` and its version.
@@ -296,7 +296,7 @@ impl State {
             None => Response::Discarded,
         };
         if response == Response::Stored {
-            self.tell_copy(peer, key, digest, started);
+            self.mark_copy_as_logged(peer, key, digest, started);
         }
         let Some(request) = self.log.request_mut(id, peer, RpcKind::PutValue) else { return false };
         // A `put` that raises its version offers the value again. By then, a newer one may have replaced it.
@@ -333,9 +333,9 @@ impl State {
                 }
                 Response::Acknowledged if !is_program => {
                     request.response = judge_acknowledgment(query, &peer);
-                    copies.extend(
-                        query.sent_digest.filter(|_| request.response == Response::Stored).map(|digest| (peer, digest)),
-                    );
+                    if request.response == Response::Stored {
+                        copies.extend(query.sent_digest.map(|digest| (peer, digest)));
+                    }
                 }
                 Response::Providers { count: 1, is_itself } => *is_itself = query.providers.iter().eq([&peer]),
                 Response::Awaited if request.stage == Stage::Check && !query.has_pending_checks() => {
@@ -349,7 +349,7 @@ impl State {
         let key = query.key.clone();
         let started = query.started;
         for (peer, digest) in copies {
-            self.tell_copy(peer, &key, digest, started);
+            self.mark_copy_as_logged(peer, &key, digest, started);
         }
     }
 }

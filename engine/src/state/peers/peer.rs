@@ -300,8 +300,10 @@ impl Peer {
 
     /// Returns `incoming` if the peer has opened the current connection, and `outgoing` if this node has.
     pub fn format_direction(&self) -> Option<&'static str> {
-        let direction = self.direction.filter(|_| self.status == PeerStatus::Connected)?;
-        Some(if direction == Direction::In { "incoming" } else { "outgoing" })
+        if self.status != PeerStatus::Connected {
+            return None;
+        }
+        Some(if self.direction? == Direction::In { "incoming" } else { "outgoing" })
     }
 
     /// Returns whether the peer has left, cannot be dialed, or no longer responds to pings.

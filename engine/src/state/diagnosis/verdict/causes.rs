@@ -101,7 +101,10 @@ fn describe_unreachable_peer(query: &Query, state: &State) -> Option<Message> {
 }
 
 fn describe_delay(query: &Query, state: &State) -> Option<Message> {
-    let finished_at = query.finished.filter(|_| state.paused.is_none())?;
+    if state.paused.is_some() {
+        return None;
+    }
+    let finished_at = query.finished?;
     let Delay { peers, kind } = state.diagnose_delay(query, query.lookup()?, finished_at)?;
 
     let names = Message::list(&peers, MAX_LISTED_PEERS, 0);
