@@ -120,7 +120,6 @@ pub async fn run(mut config: Config) -> Result<ExitReason, Error> {
     }
 
     let has_only_mdns = config.session.has_only_mdns();
-    let skips_wait = config.ready.duration.is_zero() && (has_only_mdns || config.session.has_initial_peers());
     if script.is_stdin() || script.is_piped() || is_lecture {
         stderr::disable_redraw();
     }
@@ -147,7 +146,6 @@ pub async fn run(mut config: Config) -> Result<ExitReason, Error> {
         printer: Printer::new(output.clone(), format),
         quiz_answers,
         command_timeout: Some(config.command_timeout),
-        skips_wait,
         render_screen: config.render_screen,
         run_state: RunState::default(),
     };
@@ -249,7 +247,6 @@ pub async fn attach(config: AttachConfig) -> Result<ExitReason, Error> {
         quiz_answers: None,
         command_timeout,
         render_screen,
-        skips_wait: false,
         run_state: RunState::default(),
     };
 

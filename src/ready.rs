@@ -6,6 +6,7 @@ use crate::stderr::{PROGRESS_DELAY, ProgressLine, print_message};
 use futures::FutureExt as _;
 use kadscope_engine::{
     dht::{LISTEN_TIMEOUT, Via},
+    event::Event,
     format::{escape, format_exact_duration},
     node::{self, Contact, JoinProgress, JoinSink, MdnsChoice},
     session::{Config, Hub, ObservedState, StateReceiver},
@@ -43,18 +44,22 @@ pub(crate) struct Readiness {
     /// Whether a first peer may still appear after all dials have failed.
     expects_late_peer: bool,
     has_saved_peers: bool,
+    /// Whether the node has peers to dial, or looks for them with mDNS.
+    is_joining: bool,
 }
 
 impl Readiness {
     pub(crate) fn new(config: &mut Config, limit: ReadyLimit) -> Self {
+        let is_joining = config.has_initial_peers() || config.has_only_mdns();
         let Config::Node(node) = config else {
-            return Self { limit, join_rx: None, expects_late_peer: false, has_saved_peers: false };
+            return Self { limit, join_rx: None, expects_late_peer: false, has_saved_peers: false, is_joining };
         };
         Self {
             limit,
             join_rx: Some(watch_join(node)),
             expects_late_peer: limit.is_explicit || node.mdns != MdnsChoice::Off,
             has_saved_peers: node.has_saved_peers(),
+            is_joining,
         }
     }
 
@@ -105,6 +110,9 @@ impl Readiness {
         let mut state = observed.current();
         wait_until_listening(&mut state, LISTEN_TIMEOUT).await;
         if self.limit.duration.is_zero() {
+            if self.is_joining {
+                hub.emit(Event::WaitSkipped);
+            }
             return;
         }
 

@@ -78,8 +78,6 @@ pub(super) struct Runner {
     pub(super) quiz_answers: Option<StdinLines>,
     pub(super) command_timeout: Option<Duration>,
     pub(super) render_screen: RenderScreen,
-    /// Whether the script has started at once, although its node expects peers.
-    pub(super) skips_wait: bool,
     pub(super) run_state: RunState,
 }
 

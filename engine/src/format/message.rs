@@ -188,16 +188,6 @@ impl Message {
         self.range_of(&Part::Cause).map(|range| self.slice(range))
     }
 
-    /// Replaces the cause, or appends it as a sentence if none is marked.
-    #[must_use]
-    pub fn with_cause(&self, cause: &str) -> Self {
-        let cause = Self::from(cause).into_cause();
-        match self.range_of(&Part::Cause) {
-            Some(range) => self.slice(0..range.start) + cause + self.slice(range.end..self.len()),
-            None => self.clone() + ". " + cause,
-        }
-    }
-
     /// Moves the sentence that is a warning to the front, for a place where the end of the message will be cut off.
     #[must_use]
     pub fn with_warning_first(&self) -> Self {

@@ -474,7 +474,7 @@ impl Hub {
                 }
             }
 
-            let event = state.enrich_event(event);
+            let event = state.enrich_event(event, now);
             let changed = state.apply(&event, now);
             subscribers.publish(peer, state, event, now);
             changed

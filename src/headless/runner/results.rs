@@ -13,18 +13,15 @@ use kadscope_engine::{
     command::Destination,
     dht::QueryId,
     event::{CommandId, CommandReply, Event, ReplyDetail, Warning, verdict::OutcomeCode},
-    format::{Message, escape, format_exact_duration},
+    format::{escape, format_exact_duration},
     session::{CommandOutcome, Progress, value_files},
-    state::{Query, State, notices::NoticeKind},
+    state::{Query, notices::NoticeKind},
 };
-
-const STARTED_TOO_EARLY: &str =
-    "No peers to query yet, because --ready 0 does not wait for them. Omit it, or allow more time, as in --ready 5s";
 
 impl Runner {
     /// Prints the result of a command that has finished.
     pub(super) fn on_progress(&mut self, progress: Option<Progress>) {
-        let Some(Progress::Ended(mut outcome)) = progress else { return };
+        let Some(Progress::Ended(outcome)) = progress else { return };
         // A command that has timed out is no longer pending, and has already been reported.
         let Some(command) = self.run_state.pending.remove(&outcome.command_id) else { return };
 
@@ -46,16 +43,10 @@ impl Runner {
 
         // The value is written first, because the result must not claim success if that fails.
         let saved = query.as_ref().zip(command.destination.as_ref()).and_then(|(query, to)| self.save_value(query, to));
-        let is_json = self.printer.format == ResultFormat::Json;
-        if outcome.code == OutcomeCode::NoneQueried && self.skips_wait && self.with_state(is_still_joining) {
-            outcome.headline = blame_early_start(&outcome);
-            if is_json {
-                print_message(STARTED_TOO_EARLY);
-            }
-        }
         let mut lines = vec![self.demo.borrow().render_for_script(&outcome.headline)];
         lines.extend(self.format_details(&outcome, &command, query.as_ref()));
         let mut code = outcome.code;
+        let is_json = self.printer.format == ResultFormat::Json;
         match saved {
             Some(Ok(message)) => {
                 if is_json {
@@ -151,25 +142,4 @@ impl Runner {
             print_message(&warning);
         }
     }
-}
-
-/// Returns the result of a command that found no peers, with `--ready` in place of the node's own advice.
-fn blame_early_start(outcome: &CommandOutcome) -> Message {
-    match outcome.notice {
-        NoticeKind::CommandResult(CommandReply { detail: Some(ReplyDetail::NoPeers(command)), .. }) => {
-            CommandReply::no_peers(command, Some(STARTED_TOO_EARLY)).text
-        }
-        _ => outcome.headline.with_cause(STARTED_TOO_EARLY),
-    }
-}
-
-/// Returns whether nothing but time has kept the node from joining: no peer has failed or turned out to be unusable.
-fn is_still_joining(state: &State) -> bool {
-    let has_failed_address = state
-        .notices
-        .newest_first()
-        .any(|notice| matches!(notice.kind, NoticeKind::Warning(Warning::PeerNotReached { .. })));
-    !has_failed_address
-        && state.explain_ipv6_only().is_none()
-        && state.peers.iter().all(|peer| peer.last_failure.is_none() && peer.is_server != Some(false))
 }

@@ -73,10 +73,13 @@ fn query_before_the_first_peer_names_the_ready_option() {
     // The port accepts the connection, but never completes the handshake, so the node is still joining.
     let listener = TcpListener::bind("127.0.0.1:0").expect("failed to bind a port");
     let address = listener.local_addr().expect("the port is bound").to_string();
-    let output = stdout_text(&run_kadscope(&loopback_args(&["--ready", "0", "--peer", &address]), &["get a", "crawl"]));
-    assert_contains(&output, "not ok: crawl: no peers to query yet, because --ready 0");
-    assert_contains(&output, "not ok: get a: not found. No peers to query yet, because --ready 0");
-    assert_not_contains(&output, "dial");
+    for format in [&[][..], &["--json"]] {
+        let args = [&["--ready", "0", "--peer", &address], format].concat();
+        let output = stdout_text(&run_kadscope(&loopback_args(&args), &["get a", "crawl"]));
+        assert_contains(&output, "crawl: no peers to query yet, because --ready 0");
+        assert_contains(&output, "get a: not found. No peers to query yet, because --ready 0");
+        assert_not_contains(&output, "`dial`");
+    }
 
     let alone = stdout_text(&run_kadscope(&loopback_args(&["--ready", "0"]), &["get a"]));
     assert_contains(&alone, "Connect to one with `dial`");

@@ -19,7 +19,7 @@ mod values;
 use std::fmt::Write as _;
 
 use crate::{
-    dht::{Failure, Key, Kind, SignedValue, describe_record_value, hex},
+    dht::{Failure, Key, Kind, SignedValue, Timestamp, describe_record_value, hex},
     event::{CommandReply, Event, ReplyDetail, Verdict, verdict::OutcomeCode},
     format::{Message, confusable, format_peer_count, pluralize, sanitize_input},
     state::{Query, State, records::unsent::describe_deferral},
@@ -37,11 +37,12 @@ impl State {
     }
 
     /// Extends the result of a command with facts that only the state has. Other events are returned unchanged.
-    pub fn enrich_event(&self, event: Event) -> Event {
+    pub fn enrich_event(&self, event: Event, now: Timestamp) -> Event {
         let Event::CommandFinished { command_id, mut answer } = event else { return event };
 
         if let Some(ReplyDetail::NoPeers(command)) = answer.detail {
-            let answer = CommandReply::no_peers(command, self.explain_no_peers().as_deref());
+            let reason = no_peers::explain_early_start(self, now).or_else(|| self.explain_no_peers());
+            let answer = CommandReply::no_peers(command, reason.as_deref());
             return Event::CommandFinished { command_id, answer };
         }
 

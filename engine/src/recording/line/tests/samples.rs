@@ -185,6 +185,7 @@ fn miscellaneous_events() -> Vec<Event> {
     events.push(Event::IpfsNode { peer: peer(1), is_excluded: true });
     events.push(Event::MdnsOff { reason: crate::event::MdnsOffReason::NamedPeers });
     events.push(Event::Away { is_away: true });
+    events.push(Event::WaitSkipped);
     events.push(Event::ReferralsDropped {
         query: QUERY_ID,
         address: "/ip4/10.0.0.1/tcp/4001".parse().expect("a multiaddr"),

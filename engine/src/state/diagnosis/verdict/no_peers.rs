@@ -1,6 +1,6 @@
 //! Explains why there was no peer to query, by describing the known peers and why none is in the routing table.
 
-use std::collections::BTreeSet;
+use std::{collections::BTreeSet, time::Duration};
 
 use crate::{
     dht::{
@@ -14,12 +14,16 @@ use crate::{
 
 /// The remedy for a network whose bootstrap peers are gone.
 const JOIN_ADVICE: &str = "To join through any other running peer, `dial` its address or start with --peer ADDR";
+/// How long a script would have waited for its peers by default. After that, haste no longer explains their absence.
+const JOIN_TIME: Duration = Duration::from_secs(10);
 
 /// Explains why a query sent no requests.
 pub(super) fn explain_no_requests(query: &Query, state: &State) -> String {
     let table_size = state.buckets.entry_count();
     if state.is_routing_table_unknown() {
         "No request was logged".to_owned()
+    } else if let Some(reason) = explain_early_start(state, query.started) {
+        reason
     } else if table_size == 0 {
         explain_empty_table(state)
     } else if query.lookups.first().is_some_and(|lookup| lookup.peers.is_empty()) {
@@ -30,6 +34,20 @@ pub(super) fn explain_no_requests(query: &Query, state: &State) -> String {
     } else {
         format!("The query ended before any request was sent{}", timeout_suffix(query))
     }
+}
+
+/// Blames `--ready 0`, if nothing but time has kept the node from joining.
+pub(super) fn explain_early_start(state: &State, now: Timestamp) -> Option<String> {
+    let is_early = now.since(state.wait_skipped_at?) < JOIN_TIME;
+    let may_serve = |peer: &Peer| peer.last_failure.is_none() && peer.is_server != Some(false) && !peer.is_gone();
+    let has_obstacle = bootstrap_failures(state).next().is_some()
+        || state.explain_confinement().is_some()
+        || state.explain_ipv6_only().is_some()
+        || !state.peers.iter().all(may_serve);
+    (is_early && !has_obstacle).then(|| {
+        "No peers to query yet, because --ready 0 does not wait for them. Omit it, or allow more time, as in --ready 5s"
+            .to_owned()
+    })
 }
 
 /// Explains why the routing table is empty.
