@@ -374,6 +374,14 @@ pub fn sync(file: &File, method: fn(&File) -> io::Result<()>) -> io::Result<()> 
     result
 }
 
+/// Returns whether `path` still leads to an open file, whose metadata is `open`.
+///
+/// NTFS gives a new file the creation time of the one that has just had its name, so their IDs can be equal. The new
+/// file is shorter, however.
+pub fn is_still_at(path: &Path, open: &Metadata) -> bool {
+    path.metadata().is_ok_and(|at_path| file_id(&at_path) == file_id(open) && at_path.len() >= open.len())
+}
+
 /// Returns a value that distinguishes a file from another one that replaces it at the same path.
 #[cfg(unix)]
 pub fn file_id(metadata: &Metadata) -> impl PartialEq + use<> {

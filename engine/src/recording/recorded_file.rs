@@ -11,7 +11,7 @@ use super::{
     append::{AppendTarget, open_for_append},
     error::WriteError,
 };
-use crate::files::{TimeoutWriter, file_id};
+use crate::files::{TimeoutWriter, is_still_at};
 use kadscope_tap::internal::{copy_permissions, rotated_path};
 
 /// The state of the file on disk, compared with what has been written to it.
@@ -91,9 +91,8 @@ impl RecordingFile {
     }
 
     pub(super) fn status(&self) -> FileStatus {
-        let identity_at_path = fs::metadata(&self.path).ok().map(|metadata| file_id(&metadata));
         let Ok(metadata) = self.writer.file.metadata() else { return FileStatus::Deleted };
-        let is_still_at_path = identity_at_path == Some(file_id(&metadata));
+        let is_still_at_path = is_still_at(&self.path, &metadata);
 
         if self.is_truncated() {
             FileStatus::Truncated

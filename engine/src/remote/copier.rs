@@ -14,7 +14,7 @@ use std::{
 
 use crate::recording::messages::{recording_result, write_error_message};
 use crate::{
-    files::{TimeoutWriter, file_id},
+    files::{TimeoutWriter, is_still_at},
     recording::{AppendTarget, OffsetReader, damaged_tail_path, join_writer, open_for_append},
 };
 
@@ -109,8 +109,7 @@ fn copy_until_stopped(
             continue;
         }
 
-        let file_at_path = path.metadata().ok().map(|metadata| file_id(&metadata));
-        if file_at_path != Some(file_id(&output.file.metadata()?)) {
+        if !is_still_at(path, &output.file.metadata()?) {
             return Err(io::Error::other("the file was deleted or moved"));
         }
 
