@@ -26,8 +26,10 @@ impl WatchRequests {
         let key = shown.key.clone();
         let request = match &self.last {
             Some((last, at)) if *last == shown => {
-                let is_due = figure == QueriesFigure::Chart && now >= *at + WATCH_RENEWAL_INTERVAL;
-                is_due.then_some(WatchRequest::Renew(key))?
+                if figure != QueriesFigure::Chart || now < *at + WATCH_RENEWAL_INTERVAL {
+                    return None;
+                }
+                WatchRequest::Renew(key)
             }
             Some((_, at)) if now < *at + MIN_INTERVAL => return None,
             _ => WatchRequest::Start(key),

@@ -128,7 +128,7 @@ impl CommandSpec {
     pub fn glossary_entries(&self) -> impl Iterator<Item = &'static GlossaryEntry> {
         let takes_selectors = self.needs == Needs::Demo && self.arguments.contains(NODE_PLACEHOLDER);
         let selectors = glossary::exact_matches(NODE_PLACEHOLDER).find(|entry| entry.term == NODE_PLACEHOLDER);
-        glossary::exact_matches(self.name).chain(selectors.filter(|_| takes_selectors))
+        glossary::exact_matches(self.name).chain(if takes_selectors { selectors } else { None })
     }
 
     /// Returns the option of this command that a word spells, with `--` or with the dash of a slide.

@@ -78,8 +78,10 @@ impl Log {
     }
 
     pub(in crate::state) fn on_received(&mut self, request: &ReceivedRequest) {
-        let key = request.key.as_ref().filter(|_| request.kind == RpcKind::PutValue);
-        let latest = key.and_then(|key| self.recent_puts(request.peer, key, request.at).next());
+        let latest = match (request.kind, &request.key) {
+            (RpcKind::PutValue, Some(key)) => self.recent_puts(request.peer, key, request.at).next(),
+            _ => None,
+        };
         if let Some((index, Received { number: None, .. })) = latest
             && let EntryKind::Received(received) = self.kind_mut(index)
         {
@@ -141,7 +143,8 @@ impl Log {
     /// Adds the first entry of a long run to the count of the entry before it, if the two are alike.
     fn shorten_run(&mut self) {
         let Some(index) = self.entries.len().checked_sub(MAX_RUN + 1) else { return };
-        let (earlier, later) = (&self.entries[index], &self.entries[index + 1]);
+        let earlier = &self.entries[index];
+        let later = &self.entries[index + 1];
         let (EntryKind::Received(first), EntryKind::Received(second)) = (&earlier.kind, &later.kind) else { return };
         let is_in_run = |kind: &EntryKind| matches!(kind, EntryKind::Received(other) if other.from == first.from);
         if !first.is_like(second)

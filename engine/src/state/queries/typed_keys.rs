@@ -40,14 +40,14 @@ impl TypedKeys {
                 push_bounded(&mut self.bare_words, key, MAX_KEYS);
             }
         }
-        self.note_hex_byte(line);
+        self.remember_hex_byte(line);
         let Some((key, typed)) = typed_key(line) else { return };
         self.entries.retain(|(known, _)| *known != key);
         push_bounded(&mut self.entries, (key, typed), MAX_KEYS);
     }
 
     /// Looks at the first argument that stands for one byte, because a key precedes its value.
-    fn note_hex_byte(&mut self, line: &str) {
+    fn remember_hex_byte(&mut self, line: &str) {
         let short_words = line.split_whitespace().skip(1).filter(|word| word.len() <= "0xff".len());
         let mut bytes = short_words.filter_map(|word| Some((word, only_byte(&parse_key(word, None)?)?)));
         let Some((word, byte)) = bytes.next() else { return };

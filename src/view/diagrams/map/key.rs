@@ -192,7 +192,7 @@ impl<'a> KeyMap<'a> {
 
     /// Returns the query whose requests the map marks, or `None` if a quiz asks about them or the chart shows them.
     fn shown_query(&self) -> Option<&'a Query> {
-        self.query.filter(|_| !self.scene.hides.route && self.role != Role::AboveChart)
+        if self.scene.hides.route || self.role == Role::AboveChart { None } else { self.query }
     }
 
     /// Returns the chain of referrals that the lookup diagram highlights.
@@ -204,7 +204,10 @@ impl<'a> KeyMap<'a> {
     /// Returns the distance to the key of each peer in `route`, for [`Tree::route`]. The list is empty until the first
     /// of the peers has responded.
     fn route_distances(&self, route: &[PeerId]) -> Option<Vec<Distance>> {
-        let lookup = self.query.filter(|_| self.role != Role::AboveChart)?.lookup()?;
+        if self.role == Role::AboveChart {
+            return None;
+        }
+        let lookup = self.query?.lookup()?;
         let has_begun = route.first().is_some_and(|first| lookup.has_response_from(first));
         let distances = route.iter().map(|peer| self.scene.state.peers.position(peer).distance(&self.target.position));
         Some(if has_begun { distances.collect() } else { Vec::new() })

@@ -207,7 +207,10 @@ impl<'a> Leaves<'a> {
             return self.tree.own_copy.unwrap_or(Mark::ThisNode);
         }
         let mark = self.tree.nodes.get(&self.distance_to(id)).map_or(Mark::Plain, |node| node.mark);
-        let Some(peer) = state.peers.get(id).filter(|_| !self.scene.knows_all_nodes()) else { return mark };
+        if self.scene.knows_all_nodes() {
+            return mark;
+        }
+        let Some(peer) = state.peers.get(id) else { return mark };
         let is_connected = mark == Mark::Plain && peer.status == PeerStatus::Connected;
         Mark::for_peer_fault(peer).unwrap_or(if is_connected { Mark::Connected } else { mark })
     }

@@ -123,5 +123,5 @@ fn latest_query_before_switch<'a>(scene: &Scene<'a>) -> Option<&'a Query> {
         return None;
     }
     let latest = state.log_groups().find(|group| group.query.is_some_and(Query::is_on_behalf_of_user))?;
-    latest.query.filter(|_| latest.node() != state.session.peer)
+    if latest.node() == state.session.peer { None } else { latest.query }
 }

@@ -61,7 +61,8 @@ fn caller_from_another_subnet_is_refused_and_both_sides_learn_why() {
         assert_eq!(outsider.run(&format!("dial {address}")), format!("could not connect: {LOCAL_ONLY}"));
         outsider.expect(&format!("ask {address} secret"), LOCAL_ONLY);
         let ping = outsider.run(&format!("ping {address}"));
-        assert!(ping.starts_with("could not connect") && ping.ends_with(LOCAL_ONLY), "{ping}");
+        assert!(ping.starts_with("could not connect"), "{ping}");
+        assert!(ping.ends_with(LOCAL_ONLY), "{ping}");
     }
     let (is_ok, output) = run_script(&lan, 3, &["--no-mdns", "--peer", "10.99.0.1:4001"], &["get secret"]);
     assert!(!is_ok, "{output}");

@@ -233,7 +233,7 @@ fn draw_leaf(drawing: &mut Drawing, grid: &Grid, lane: &Lane, label: LeafLabel, 
         }
     }
     drawing.marks.extend(label.unexplained);
-    let target = grid.node_of(lane.column).filter(|_| is_listed).and_then(|node| node.on_click);
+    let target = if is_listed { grid.node_of(lane.column).and_then(|node| node.on_click) } else { None };
     drawing.on_click(lane.span.clone(), grid.ground - 1..grid.ground + grid.label_rows, target);
 }
 

@@ -109,7 +109,7 @@ impl Arrow {
         let is_lookup = matches!(request.stage, Stage::Hop(_));
         Self {
             stage: Some(request.stage),
-            referrer: request.referrer.filter(|_| is_lookup),
+            referrer: if is_lookup { request.referrer } else { None },
             time: request.time,
             is_slow,
             importance: if is_plain && is_lookup { Importance::DeadEnd } else { Importance::Result },

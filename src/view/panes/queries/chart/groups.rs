@@ -202,7 +202,7 @@ impl Narrator<'_> {
             predicate = format!("{predicate} (at {})", self.leaves.name(&entries.node()));
         }
 
-        let number = newest.number.filter(|_| self.is_own(entries));
+        let number = if self.is_own(entries) { newest.number } else { None };
         let group = Group {
             titles: self.titles_about(&[newest.from], 1, &predicate),
             target: number.map(|number| ClickTarget::Row(Pane::Requests, Row::Request(number), None)),

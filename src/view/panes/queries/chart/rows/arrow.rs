@@ -40,7 +40,7 @@ impl ArrowRow<'_> {
     pub(super) fn pieces(&self) -> Vec<Piece> {
         let (from, to) = self.ends(self.arrow);
         let room = from.min(to);
-        let stage = self.stage_label().filter(|_| INDENT + STAGE_WIDTH <= room);
+        let stage = if INDENT + STAGE_WIDTH <= room { self.stage_label() } else { None };
         let name = self.needs_name(room).then(|| self.message_name());
 
         // Names stand in one column, after the stages if all arrows leave room for that.
@@ -83,8 +83,10 @@ impl ArrowRow<'_> {
     }
 
     fn stage_label(&self) -> Option<Span<'static>> {
-        let stage = self.arrow.stage.filter(|_| self.group.has_hops && self.index_in_stage() == 0)?;
-        Some(Span::raw(match stage {
+        if !self.group.has_hops || self.index_in_stage() > 0 {
+            return None;
+        }
+        Some(Span::raw(match self.arrow.stage? {
             Stage::Hop(hop) => format!("hop {hop}"),
             Stage::Store => "store".to_owned(),
             Stage::Check => "check".to_owned(),
@@ -155,7 +157,8 @@ impl ArrowRow<'_> {
         let x = self.painter.response_x();
         let width = leaves.width() - x;
         let least = if leaves.has_piles() { MIN_WIDTH_FOR_TIMES_BESIDE_PILES } else { MIN_WIDTH_FOR_TIMES };
-        let time = self.arrow.time.filter(|_| width >= least || self.arrow.is_slow).map(text::format_short_duration);
+        let shows_time = width >= least || self.arrow.is_slow;
+        let time = if shows_time { self.arrow.time.map(text::format_short_duration) } else { None };
         let room = width - time.as_ref().map_or(0, |time| text::width(time) + TIME_GAP);
 
         let time_style = if self.arrow.is_slow { scene.theme.active } else { scene.theme.quiet };
@@ -192,8 +195,10 @@ impl ArrowRow<'_> {
     /// Names the referrer of a peer that no row above has suggested.
     fn via(&self) -> Option<Span<'static>> {
         let Painter { scene, leaves, .. } = *self.painter;
-        let is_suggested = self.arrows_above().any(|other| other.outcome == Outcome::Suggested(self.arrow.to));
-        let referrer = self.arrow.referrer.filter(|_| !is_suggested)?;
+        if self.arrows_above().any(|other| other.outcome == Outcome::Suggested(self.arrow.to)) {
+            return None;
+        }
+        let referrer = self.arrow.referrer?;
         Some(Span::styled(format!(" (via {})", leaves.name(&referrer)), scene.theme.quiet))
     }
 }
