@@ -126,9 +126,10 @@ impl Log {
         }
     }
 
-    /// Returns the values that a peer has just sent under a key with their indices, newest first.
+    /// Returns the values that a peer has just sent under a key with their indices, newest first. This runs for every
+    /// `PUT_VALUE`, so it looks back no further than one run.
     fn recent_puts(&self, from: PeerId, key: &Key, now: Timestamp) -> impl Iterator<Item = (usize, &Received)> {
-        self.recent(now).filter_map(move |(index, entry)| {
+        self.recent(now).take(MAX_RUN).filter_map(move |(index, entry)| {
             let EntryKind::Received(put) = &entry.kind else { return None };
             let is_same_key = put.key.as_ref().is_some_and(|other| other.bytes() == key.bytes());
             (put.kind == RpcKind::PutValue && is_same_key && put.from == from).then_some((index, put))
