@@ -109,10 +109,10 @@ impl Readiness {
         let deadline = Instant::now() + self.limit.duration;
         let mut state = observed.current();
         wait_until_listening(&mut state, LISTEN_TIMEOUT).await;
+        if self.is_joining && self.limit.duration < LAN_TIMEOUT {
+            hub.emit(Event::WaitSkipped);
+        }
         if self.limit.duration.is_zero() {
-            if self.is_joining {
-                hub.emit(Event::WaitSkipped);
-            }
             return;
         }
 
@@ -125,7 +125,8 @@ impl Readiness {
         if !observed.read(has_found_peer) {
             let limit = format_exact_duration(self.limit.duration);
             let prefix = if has_timed_out { format!("no peer found within {limit}; ") } else { String::new() };
-            let reason = observed.read(State::explain_no_peers).map_or_default(|reason| format!(". {reason}"));
+            let reason = observed.read(|state| state.explain_no_peers(hub.now()));
+            let reason = reason.map_or_default(|reason| format!(". {reason}"));
             return print_message(&format!("{prefix}continuing without peers{reason}"));
         }
 

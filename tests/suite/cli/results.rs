@@ -73,13 +73,16 @@ fn query_before_the_first_peer_names_the_ready_option() {
     // The port accepts the connection, but never completes the handshake, so the node is still joining.
     let listener = TcpListener::bind("127.0.0.1:0").expect("failed to bind a port");
     let address = listener.local_addr().expect("the port is bound").to_string();
-    for format in [&[][..], &["--json"]] {
-        let args = [&["--ready", "0", "--peer", &address], format].concat();
+    for options in [&["--ready=0"][..], &["--ready=1ms"], &["--ready=0", "--json"]] {
+        let args = [&["--peer", &address], options].concat();
         let output = stdout_text(&run_kadscope(&loopback_args(&args), &["get a", "crawl"]));
-        assert_contains(&output, "crawl: no peers to query yet, because --ready 0");
-        assert_contains(&output, "get a: not found. No peers to query yet, because --ready 0");
+        assert_contains(&output, "crawl: no peers to query yet, because --ready");
+        assert_contains(&output, "get a: not found. No peers to query yet, because --ready");
         assert_not_contains(&output, "`dial`");
     }
+
+    let late = run_kadscope(&loopback_args(&["--ready=0", "--peer", &address]), &["wait 3s", "get a"]);
+    assert_not_contains(&stdout_text(&late), "--ready");
 
     let alone = stdout_text(&run_kadscope(&loopback_args(&["--ready", "0"]), &["get a"]));
     assert_contains(&alone, "Connect to one with `dial`");

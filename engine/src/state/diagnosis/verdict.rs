@@ -32,8 +32,8 @@ const MAX_LOOKALIKE_KEY_BYTES: usize = 100;
 
 impl State {
     /// Explains why there is no peer to query. Returns `None` if the routing table is not empty.
-    pub fn explain_no_peers(&self) -> Option<String> {
-        (self.buckets.entry_count() == 0).then(|| no_peers::explain_empty_table(self))
+    pub fn explain_no_peers(&self, now: Timestamp) -> Option<String> {
+        (self.buckets.entry_count() == 0).then(|| no_peers::explain_empty_table(self, now))
     }
 
     /// Extends the result of a command with facts that only the state has. Other events are returned unchanged.
@@ -41,8 +41,7 @@ impl State {
         let Event::CommandFinished { command_id, mut answer } = event else { return event };
 
         if let Some(ReplyDetail::NoPeers(command)) = answer.detail {
-            let reason = no_peers::explain_early_start(self, now).or_else(|| self.explain_no_peers());
-            let answer = CommandReply::no_peers(command, reason.as_deref());
+            let answer = CommandReply::no_peers(command, self.explain_no_peers(now).as_deref());
             return Event::CommandFinished { command_id, answer };
         }
 

@@ -14,18 +14,16 @@ use crate::{
 
 /// The remedy for a network whose bootstrap peers are gone.
 const JOIN_ADVICE: &str = "To join through any other running peer, `dial` its address or start with --peer ADDR";
-/// How long a script would have waited for its peers by default. After that, haste no longer explains their absence.
-const JOIN_TIME: Duration = Duration::from_secs(10);
+/// This is enough to connect to a distant peer and identify it.
+const JOIN_TIME: Duration = Duration::from_secs(3);
 
 /// Explains why a query sent no requests.
 pub(super) fn explain_no_requests(query: &Query, state: &State) -> String {
     let table_size = state.buckets.entry_count();
     if state.is_routing_table_unknown() {
         "No request was logged".to_owned()
-    } else if let Some(reason) = explain_early_start(state, query.started) {
-        reason
     } else if table_size == 0 {
-        explain_empty_table(state)
+        explain_empty_table(state, query.started)
     } else if query.lookups.first().is_some_and(|lookup| lookup.peers.is_empty()) {
         format!(
             "No peers to query: the routing table was empty. It now has {}; try again",
@@ -36,24 +34,14 @@ pub(super) fn explain_no_requests(query: &Query, state: &State) -> String {
     }
 }
 
-/// Blames `--ready 0`, if nothing but time has kept the node from joining.
-pub(super) fn explain_early_start(state: &State, now: Timestamp) -> Option<String> {
-    let is_early = now.since(state.wait_skipped_at?) < JOIN_TIME;
-    let may_serve = |peer: &Peer| peer.last_failure.is_none() && peer.is_server != Some(false) && !peer.is_gone();
-    let has_obstacle = bootstrap_failures(state).next().is_some()
-        || state.explain_confinement().is_some()
-        || state.explain_ipv6_only().is_some()
-        || !state.peers.iter().all(may_serve);
-    (is_early && !has_obstacle).then(|| {
-        "No peers to query yet, because --ready 0 does not wait for them. Omit it, or allow more time, as in --ready 5s"
-            .to_owned()
-    })
-}
-
 /// Explains why the routing table is empty.
-pub(super) fn explain_empty_table(state: &State) -> String {
+pub(super) fn explain_empty_table(state: &State, now: Timestamp) -> String {
     if let Some(reason) = state.explain_confinement() {
         return format!("No peers to query: {reason}");
+    }
+    if is_too_early(state, now) {
+        return "No peers to query yet, because --ready is too short. Omit it, or allow more time, as in --ready 5s"
+            .to_owned();
     }
     let cause = find_cause_of_empty_table(state);
     // If the data directory has turned mDNS off, a warning has said so.
@@ -61,6 +49,14 @@ pub(super) fn explain_empty_table(state: &State) -> String {
         Some(reason) if state.peers.connected_count() == 0 => format!("{cause}. {reason}"),
         _ => cause,
     }
+}
+
+/// Returns whether a script has only just started, and nothing but time has kept its node from joining.
+fn is_too_early(state: &State, now: Timestamp) -> bool {
+    state.wait_skipped_at.is_some_and(|at| now.since(at) < JOIN_TIME)
+        && bootstrap_failures(state).next().is_none()
+        && state.explain_ipv6_only().is_none()
+        && state.peers.iter().all(|peer| peer.agent.is_none() && peer.last_failure.is_none())
 }
 
 fn find_cause_of_empty_table(state: &State) -> String {
