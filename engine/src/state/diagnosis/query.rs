@@ -1,4 +1,6 @@
-//! Finds out why a query failed, or what it spent its time waiting for. Its result and its diagram only word that.
+//! Finds out why a query failed, or what it spent its time waiting for.
+//!
+//! The diagram words all of it. A result counts its failures instead, and adds the delay and the fault of a program.
 
 use std::time::Duration;
 

@@ -22,10 +22,9 @@ const MAX_LISTED_PEERS: usize = 3;
 
 /// Appends a sentence to `verdict` for each circumstance that applies.
 pub(super) fn append_causes(verdict: &mut Verdict, query: &Query, state: &State) {
-    let main_cause = if verdict.is_ok() {
-        describe_delay(query, state)
-    } else {
-        query.program_fault.map(|fault| fault.describe(query).into())
+    let main_cause = match query.program_fault {
+        Some(fault) if !verdict.is_ok() => Some(fault.describe(query).into()),
+        _ => describe_delay(query, state, verdict),
     };
     let sybil_warning = state.density_from_query(query).and_then(|density| density.sybil_warning());
     let names_local_fault = query.responses == 0 && verdict.code == OutcomeCode::OpenFiles;
@@ -100,7 +99,7 @@ fn describe_unreachable_peer(query: &Query, state: &State) -> Option<Message> {
     if query.requests > 1 { describe_undialable_peer(query, state) } else { None }
 }
 
-fn describe_delay(query: &Query, state: &State) -> Option<Message> {
+fn describe_delay(query: &Query, state: &State, verdict: &Verdict) -> Option<Message> {
     if state.paused.is_some() {
         return None;
     }
@@ -116,13 +115,15 @@ fn describe_delay(query: &Query, state: &State) -> Option<Message> {
         || query.copies.as_ref().is_some_and(|copies| copies.response_count() < copies.closest.len())
         || describe_stale_entries(query, state).is_some();
     let delay = match kind {
+        // A failure already lists the peers that did not respond.
+        DelayKind::Unresponsive(_) if !verdict.is_ok() => return None,
         DelayKind::Unresponsive(_) if is_said => took + " waiting for " + names,
         DelayKind::Unresponsive(_) => took + " because " + names + " did not respond",
         DelayKind::Bottleneck => took + ", nearly all of it waiting for " + names,
         // The query has finished, and `describe_slow_peers` covers those that it did not wait for.
         DelayKind::Awaited(_) | DelayKind::LeftBehind { .. } => return None,
     };
-    Some(delay.into_cause())
+    Some(if verdict.is_ok() { delay.into_cause() } else { delay })
 }
 
 impl ProgramFault {

@@ -229,6 +229,13 @@ fn peer_that_took_nearly_all_of_the_time_is_named() {
 
     let text = result(3, 1);
     assert!(text.ends_with(&format!("nearly all of it waiting for {}", crate::dht::short_id(&peer_id(1)))), "{text}");
+
+    let started = Scenario::new().with_table(1..=3).start(Kind::Get, "k", 1..=3);
+    let mut waiting = started.request(RpcKind::GetValue, 1..=3).rpcs(RpcKind::GetValue, 2..=3, &answered);
+    waiting.now += 5_000_000;
+    let miss = waiting.rpcs(RpcKind::GetValue, 1..=1, &answered).finish().result_text();
+    assert!(miss.contains("returned no value. Took 5.0 s, nearly all of it waiting for"), "{miss}");
+
     // Neither of two slow peers is to blame, and beside a single peer, the delay could be this node's own.
     for text in [result(3, 2), result(1, 1)] {
         assert!(!text.contains("waiting for"), "{text}");
