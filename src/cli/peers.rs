@@ -155,6 +155,8 @@ impl<'a> PeerFile<'a> {
         }
 
         self.heading = match bare_words {
+            // If the list begins with an address, its IDs may follow their addresses.
+            _ if self.addresses.first().is_some_and(|first| !identifies_peer(&first.value)) => None,
             [id] => parse_id(id),
             [id, count] if count.parse::<usize>().is_ok() => parse_id(id),
             _ => None,
@@ -478,9 +480,13 @@ mod tests {
     }
 
     #[test]
-    fn id_in_yaml_is_not_paired_with_the_next_line() {
-        let list = format!("peer_id: {PEER_ID}\napi: /ip4/127.0.0.1/tcp/5001\nswarm: /ip4/192.0.2.7/tcp/4001\n");
-        addresses(&list).expect_err("no address has an ID");
+    fn id_is_not_paired_with_an_address_that_only_happens_to_follow_it() {
+        for list in [
+            format!("peer_id: {PEER_ID}\napi: /ip4/127.0.0.1/tcp/5001\nswarm: /ip4/192.0.2.7/tcp/4001\n"),
+            format!("/ip4/192.0.2.7/tcp/4001\n{PEER_ID}\n/ip4/192.0.2.8/tcp/4001\n{PEER_ID}\n"),
+        ] {
+            addresses(&list).expect_err(&list);
+        }
     }
 
     #[test]
