@@ -28,7 +28,7 @@ pub(super) fn write(page: &mut PageWriter, scene: &Scene) {
                 _ => "another kadscope",
             };
             let k = state.session.k;
-            let needs_k = k != MAX_K && scope != Some(AddressScope::Process);
+            let needs_k = k < MAX_K && scope != Some(AddressScope::Process);
             let option = if needs_k { format!(" Start it with --k {k}.") } else { String::new() };
             page.answer(&Answer::new(format!("dial {short_address}"), ""));
             page.paragraph(&format!("To connect to this node, type that into {place}.{option}{limit}{hint}"));

@@ -24,6 +24,10 @@ fn id_page_passes_on_the_k_of_this_node() {
         let mut world = world.with_typed("id").after(Action::Submit);
         assert_hides(&world.screen(160, 36), "--k");
 
+        // Another program can have a k that kadscope would refuse.
+        world.state.session.k = 25;
+        assert_hides(&world.screen(160, 36), "--k");
+
         world.state.session.k = 2;
         assert_shows(&world.screen(160, 36), expected);
     }

@@ -172,7 +172,7 @@ impl State {
         if self.swarm_key_fingerprint.is_some() {
             words.push("--swarm-key FILE".to_owned());
         }
-        if self.session.k != MAX_K {
+        if self.session.k < MAX_K {
             words.push(format!("--k {}", self.session.k));
         }
         words.join(" ")
