@@ -218,7 +218,7 @@ pub(super) struct DemoOptions {
     /// Start one node for each of these IDs of 2 to 8 bits, such as 0001,0100,0111. You are the first
     #[arg(long, value_name = "ID,…", help_heading = help::DEMO_NETWORK)]
     pub(super) ids: Option<String>,
-    /// Width of the IDs, so that --ids can be decimal
+    /// Width of the IDs, so that --ids can be decimal or hex
     #[arg(long, value_name = "N", requires = "ids", help_heading = help::DEMO_NETWORK)]
     pub(super) bits: Option<u16>,
     /// Random seed, for a reproducible network. With a seed, the tour no longer lowers k to 4; pass --k 4 for that

@@ -15,7 +15,7 @@ pub struct ChosenIds {
 pub enum IdsError {
     #[error("IDs must be binary, decimal or hex, and separated by commas, as in 0001,0100,0111 or 1,4,7 --bits 4")]
     NotNumbers,
-    #[error("{0} is not binary; for decimal or hex IDs, add their width, as in --bits 4")]
+    #[error("{0} is not binary; for decimal or hex IDs, add their width, as in --bits 8")]
     NotBinary(String),
     #[error("{0} and {1} differ in length; pad the IDs with zeros, or add --bits if they are decimal")]
     UnequalLengths(String, String),
@@ -103,7 +103,7 @@ mod tests {
             ("0x1,0x10", None, "0x1 is not binary; for decimal or hex IDs, add their width"),
             ("0x1,0x10", Some(4), "0x10 is not an ID of 4 bits"),
             ("0x1,0x+A", Some(4), "decimal or hex"),
-            ("1,4,7", None, "as in --bits 4"),
+            ("1,4,7", None, "as in --bits 8"),
             ("001,0100", None, "001 and 0100 differ in length"),
             ("0,1", None, "2 to 8 bits, not 1"),
             ("1,2", Some(9), "2 to 8 bits, not 9"),
