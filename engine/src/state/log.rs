@@ -39,8 +39,6 @@ const MAX_GAP: Duration = Duration::from_secs(5);
 
 #[derive(Clone, PartialEq, Debug)]
 pub struct Entry {
-    /// Identifies the entry for as long as it is in the log.
-    pub id: u64,
     pub at: Timestamp,
     /// The node that was observed at the time.
     pub node: PeerId,
@@ -82,7 +80,6 @@ impl Entry {
 pub struct Log {
     /// The entries, oldest first. Clones of the state share them.
     entries: VecDeque<Arc<Entry>>,
-    next_id: u64,
     /// The node that is observed now.
     node: PeerId,
     /// How many nodes were selected before it.
@@ -101,7 +98,6 @@ impl Log {
     pub(super) fn new(node: PeerId) -> Self {
         Self {
             entries: VecDeque::new(),
-            next_id: 0,
             node,
             selection: 0,
             earlier_queries: BTreeMap::new(),
@@ -110,10 +106,6 @@ impl Log {
             has_demo_command: false,
             faults: Arc::default(),
         }
-    }
-
-    pub fn is_empty(&self) -> bool {
-        self.entries.is_empty()
     }
 
     pub fn newest_first(&self) -> impl DoubleEndedIterator<Item = &Entry> + ExactSizeIterator + Clone {
@@ -131,8 +123,7 @@ impl Log {
 
     /// Adds an entry. Only a snapshot tells of a time before that of the newest one.
     fn push(&mut self, at: Timestamp, kind: EntryKind) {
-        let entry = Arc::new(Entry { id: self.next_id, at, node: self.node, kind });
-        self.next_id += 1;
+        let entry = Arc::new(Entry { at, node: self.node, kind });
         push_bounded(&mut self.entries, entry, MAX_ENTRIES);
 
         let mut index = self.entries.len() - 1;

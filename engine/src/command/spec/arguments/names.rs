@@ -47,15 +47,11 @@ impl ArgumentReader<'_> {
         }
     }
 
-    /// Returns whether `text` is a number in a network whose IDs are numbers.
-    fn is_short_id(&self, text: &str) -> bool {
-        self.context.ids.is_some() && is_number(text)
-    }
-
     /// Parses the target of a lookup, which is a peer or any kind of key.
     pub(in crate::command) fn key_or_peer(&mut self) -> Result<Key, ParseError> {
         let word = self.next_word("key or peer")?;
-        if !word.is_bare() || word.raw.starts_with("0x") || self.is_short_id(word.raw) {
+        let is_short_id = self.context.ids.is_some() && is_number(word.raw);
+        if !word.is_bare() || word.raw.starts_with("0x") || is_short_id {
             return self.literal_key(&word);
         }
         if let Some(name) = parse_name(&word) {
