@@ -13,7 +13,7 @@ pub struct ChosenIds {
 /// The reason why a list of IDs cannot be used.
 #[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
 pub enum IdsError {
-    #[error("IDs must be binary, decimal or hex, and separated by commas, as in 0001,0100,0111 or 1,4,7 --bits 4")]
+    #[error("IDs must be binary, decimal or hex, and separated by commas, as in 0001,0100,0111 or 1,4,0xA --bits 4")]
     NotNumbers,
     #[error("{0} is not binary; for decimal or hex IDs, add their width, as in --bits 8")]
     NotBinary(String),

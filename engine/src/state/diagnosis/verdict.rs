@@ -181,8 +181,8 @@ fn describe_hashed_text(query: &Query, state: &State) -> Option<String> {
     }
     let hashed = ids.format(ids.id_of(&query.key.position()));
     let (form, meant_id) = match state.typed_keys.hex_number(&query.key) {
-        Some(number) => ("a byte", Some(number).filter(|id| *id < ids.size())),
-        None => ("text", as_short_text(&query.key).and_then(|text| ids.parse_prefixed(text))),
+        Some(number) => (format!("the byte {number:#04x}"), Some(number).filter(|id| *id < ids.size())),
+        None => ("text".to_owned(), as_short_text(&query.key).and_then(|text| ids.parse_prefixed(text))),
     };
     Some(match meant_id {
         Some(id) => format!("The key is {form}, and hashes to {hashed}; for the ID, type `{}`", ids.format(id)),

@@ -98,7 +98,7 @@ fn hex_is_an_id_for_a_node_but_bytes_for_a_key() {
     let output = run(&["--ids", "0x4F,125,163", "--bits", "8"], &commands);
     let hints: Vec<&str> = output.lines().filter_map(|line| Some(line.split_once("The key is ")?.1)).collect();
     let [byte, text, binary] = hints[..] else { panic!("expected three hints:\n{output}") };
-    assert_eq!(byte, "a byte, and hashes to 11010100; for the ID, type `00110010`");
+    assert_eq!(byte, "the byte 0x32, and hashes to 11010100; for the ID, type `00110010`");
     assert_eq!(text, "text, and hashes to 11010100; for the ID, type `00000010`");
     assert_contains(binary, "for the ID, type `10100011`");
     assert_contains(&output, "ok: switched to 10100011");
