@@ -28,7 +28,7 @@ pub enum Error {
     Read { path: PathBuf, source: io::Error },
     #[error("the identity file {} is empty; delete it to generate a new key", path.display())]
     Empty { path: PathBuf },
-    #[error("{} does not contain a libp2p private key: {source}", path.display())]
+    #[error("{} does not contain a usable libp2p private key: {source}", path.display())]
     NotAKey { path: PathBuf, source: KeyError },
     #[error("cannot create the identity file {}: {}", path.display(), describe_io_error(source))]
     Create { path: PathBuf, source: io::Error },
@@ -127,7 +127,7 @@ mod tests {
         let dir = tempfile::tempdir().expect("create a temporary folder");
         let path = dir.path().join("notes.txt");
         for (content, expected) in [
-            ("my notes", "notes.txt does not contain a libp2p private key"),
+            ("my notes", "notes.txt does not contain a usable libp2p private key"),
             ("", "notes.txt is empty"),
             (" \n", "is empty"),
         ] {

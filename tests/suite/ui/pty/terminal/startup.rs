@@ -58,7 +58,7 @@ fn unusable_identity_is_reported_and_kept() {
     fs::set_permissions(&locked, fs::Permissions::from_mode(0o000)).expect("failed to set permissions");
     let mut cases = vec![
         ("folder", "cannot read the identity"),
-        ("garbage", "does not contain a libp2p private key"),
+        ("garbage", "does not contain a usable libp2p private key"),
         ("no/key", "cannot create the identity file"),
     ];
     // Root can read the file despite its permissions.
