@@ -127,8 +127,8 @@ pub struct State {
     pub remote_tables: RemoteTables,
     pub mdns: MdnsState,
     pub mdns_off_reason: Option<MdnsOffReason>,
-    /// When a script started without waiting for its peers. This matters only for seconds, so snapshots omit it.
-    pub wait_skipped_at: Option<Timestamp>,
+    /// Whether a script has not waited for its peers. This matters only for seconds, so snapshots omit it.
+    pub has_skipped_wait: bool,
     /// Whether the node is in another local network than its home.
     pub is_away: bool,
     pub notices: Notices,
@@ -191,7 +191,7 @@ impl State {
             remote_tables: RemoteTables::default(),
             mdns: MdnsState::default(),
             mdns_off_reason: None,
-            wait_skipped_at: None,
+            has_skipped_wait: false,
             is_away: false,
             notices: Notices::default(),
             known_keys: RecentKeys::default(),

@@ -51,9 +51,10 @@ pub(super) fn explain_empty_table(state: &State, now: Timestamp) -> String {
     }
 }
 
-/// Returns whether a script has only just started, and nothing but time has kept its node from joining.
+/// Returns whether a script's node has only just started, and nothing but time has kept it from joining.
 fn is_too_early(state: &State, now: Timestamp) -> bool {
-    state.wait_skipped_at.is_some_and(|at| now.since(at) < JOIN_TIME)
+    state.has_skipped_wait
+        && now.since(state.observed_since.notices) < JOIN_TIME
         && bootstrap_failures(state).next().is_none()
         && state.explain_ipv6_only().is_none()
         && state.peers.iter().all(|peer| peer.agent.is_none() && peer.last_failure.is_none())

@@ -85,7 +85,7 @@ fn compare_with_recording(member: &Member) -> Comparison {
         snapshot_at: _,
         observed_since: _,
         selected_at: _,
-        wait_skipped_at: _,
+        has_skipped_wait: _,
         has_session: _,
         has_snapshot: _,
     } = &recorded.state;
