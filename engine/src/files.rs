@@ -374,10 +374,10 @@ pub fn sync(file: &File, method: fn(&File) -> io::Result<()>) -> io::Result<()> 
     result
 }
 
-/// Returns whether `path` still leads to an open file, whose metadata is `open`.
+/// Returns whether the open file that has the metadata `open` is still at `path`.
 ///
-/// NTFS gives a new file the creation time of the one that has just had its name, so their IDs can be equal. The new
-/// file is shorter, however.
+/// On NTFS, a new file inherits the creation time, and thus the ID, of the one that it replaces. A shorter file
+/// therefore also counts as a different one.
 pub fn is_still_at(path: &Path, open: &Metadata) -> bool {
     path.metadata().is_ok_and(|at_path| file_id(&at_path) == file_id(open) && at_path.len() >= open.len())
 }

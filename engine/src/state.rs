@@ -127,7 +127,7 @@ pub struct State {
     pub remote_tables: RemoteTables,
     pub mdns: MdnsState,
     pub mdns_off_reason: Option<MdnsOffReason>,
-    /// Whether a script has not waited for its peers. This matters only for seconds, so snapshots omit it.
+    /// Whether a script started without waiting for peers. Snapshots omit this, because it matters only at the start.
     pub has_skipped_wait: bool,
     /// Whether the node is in another local network than its home.
     pub is_away: bool,

@@ -155,7 +155,7 @@ impl<'a> PeerFile<'a> {
         }
 
         self.heading = match bare_words {
-            // If the list begins with an address, its IDs may follow their addresses.
+            // In a list that begins with a bare address, each ID may belong to the address above it.
             _ if self.addresses.first().is_some_and(|first| !identifies_peer(&first.value)) => None,
             [id] => parse_id(id),
             [id, count] if count.parse::<usize>().is_ok() => parse_id(id),

@@ -32,7 +32,7 @@ enum Part {
     Time(Timestamp),
     /// The end of the clause that scripts match.
     Opening,
-    /// Why a command failed, or took long.
+    /// Why a command failed.
     Cause,
     /// A sentence that must stay visible if the message is shortened.
     Warning,

@@ -1,6 +1,6 @@
 //! Finds out why a query failed, or what it spent its time waiting for.
 //!
-//! The diagram words all of it. A result counts its failures instead, and adds the delay and the fault of a program.
+//! The lookup diagram shows the whole diagnosis. A query's result uses only the delay and the program's fault.
 
 use std::time::Duration;
 

@@ -127,7 +127,7 @@ impl Log {
     }
 
     /// Returns the values that a peer has just sent under a key with their indices, newest first. This runs for every
-    /// `PUT_VALUE`, so it looks back no further than one run.
+    /// `PUT_VALUE`, so it searches only the last [`MAX_RUN`] entries.
     fn recent_puts(&self, from: PeerId, key: &Key, now: Timestamp) -> impl Iterator<Item = (usize, &Received)> {
         self.recent(now).take(MAX_RUN).filter_map(move |(index, entry)| {
             let EntryKind::Received(put) = &entry.kind else { return None };

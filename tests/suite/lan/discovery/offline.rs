@@ -97,6 +97,7 @@ fn nodes_that_listen_on_an_address_without_carrier_meet() {
 #[test]
 fn nodes_on_127_0_0_1_or_without_mdns_stay_apart() {
     let Some(lan) = machine_with_only_loopback() else { return };
+    // With a shorter `--ready`, an early result would blame that option instead.
     let mut by_hand = Laptop::start(&lan, 1, &["--mdns", "--listen", "/ip4/127.0.0.1/tcp/0", "--ready", "1s"]);
     let mut isolated = Laptop::start(&lan, 1, &["--no-mdns"]);
     by_hand.wait_for("listening");

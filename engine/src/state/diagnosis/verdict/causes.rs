@@ -114,16 +114,15 @@ fn describe_delay(query: &Query, state: &State, verdict: &Verdict) -> Option<Mes
     let is_said = query.target_peer.is_some_and(|target| peers.contains(&target))
         || query.copies.as_ref().is_some_and(|copies| copies.response_count() < copies.closest.len())
         || describe_stale_entries(query, state).is_some();
-    let delay = match kind {
-        // A failure already lists the peers that did not respond.
-        DelayKind::Unresponsive(_) if !verdict.is_ok() => return None,
-        DelayKind::Unresponsive(_) if is_said => took + " waiting for " + names,
-        DelayKind::Unresponsive(_) => took + " because " + names + " did not respond",
-        DelayKind::Bottleneck => took + ", nearly all of it waiting for " + names,
+    match kind {
+        // The result of a failed query already covers the peers that did not respond.
+        DelayKind::Unresponsive(_) if !verdict.is_ok() => None,
+        DelayKind::Unresponsive(_) if is_said => Some(took + " waiting for " + names),
+        DelayKind::Unresponsive(_) => Some(took + " because " + names + " did not respond"),
+        DelayKind::Bottleneck => Some(took + ", nearly all of it waiting for " + names),
         // The query has finished, and `describe_slow_peers` covers those that it did not wait for.
-        DelayKind::Awaited(_) | DelayKind::LeftBehind { .. } => return None,
-    };
-    Some(if verdict.is_ok() { delay.into_cause() } else { delay })
+        DelayKind::Awaited(_) | DelayKind::LeftBehind { .. } => None,
+    }
 }
 
 impl ProgramFault {

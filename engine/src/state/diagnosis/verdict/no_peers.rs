@@ -14,7 +14,7 @@ use crate::{
 
 /// The remedy for a network whose bootstrap peers are gone.
 const JOIN_ADVICE: &str = "To join through any other running peer, `dial` its address or start with --peer ADDR";
-/// This is enough to connect to a distant peer and identify it.
+/// How long a node may need to connect to a distant peer and identify it.
 const JOIN_TIME: Duration = Duration::from_secs(3);
 
 /// Explains why a query sent no requests.
