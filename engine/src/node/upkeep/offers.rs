@@ -32,7 +32,8 @@ impl Upkeep {
         self.queue(peer).push_delayed(key.clone(), now + BATCH_DELAY);
     }
 
-    /// Offers values that have changed to their closest peers, which may have missed the same updates.
+    /// Offers values that are new here to their closest peers, which may have missed them too, or be out of the source's
+    /// reach. A greeting covers only what this node held by then.
     pub(super) fn spread(&mut self, keys: &[Key], source: PeerId, node: &mut impl LocalNode, now: Instant) {
         if keys.is_empty() {
             return;

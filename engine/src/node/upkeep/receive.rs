@@ -89,8 +89,7 @@ impl Upkeep {
         self.on_message(peer, request.clock, node);
 
         let mut replies = Vec::new();
-        let mut corrected = Vec::new();
-        let mut count = 0;
+        let mut taken = Vec::new();
         for Item { key, offer } in request.items {
             let is_handover = offer.as_ref().is_some_and(|offer| !offer.is_publication);
             // Two nodes that are both leaving must not rely on each other.
@@ -126,14 +125,13 @@ impl Upkeep {
             }
             replies.push(reply.unwrap_or_else(|| self.describe(&key, node)));
             if is_handover && node.held(&key).map(|held| held.stamp.digest) != before {
-                count += 1;
-                corrected.extend(before.map(|_| key));
+                taken.push(key);
             }
         }
 
-        self.spread(&corrected, peer, node, now);
-        if count > 0 {
-            self.report(Report::Exchanged { peer, direction: Direction::In, count });
+        self.spread(&taken, peer, node, now);
+        if !taken.is_empty() {
+            self.report(Report::Exchanged { peer, direction: Direction::In, count: taken.len() });
         }
         Some(Response { clock: Version::from_time(node.wall_clock()), items: replies })
     }

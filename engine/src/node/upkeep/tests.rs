@@ -86,6 +86,22 @@ impl Network {
 }
 
 #[test]
+fn value_that_arrives_after_a_greeting_is_passed_on() {
+    let mut network = start(&[Versioned; 4]);
+    network.move_to(0, Some(1));
+    network.move_to(1, Some(1));
+    network.update(0, "value");
+    network.switch_off(0);
+    assert_eq!(network.copies(), ["value", "-", "-"]);
+
+    network.switch_off(1);
+    network.bridge = Some(2);
+    network.move_to(1, Some(1));
+    network.run_for(PAUSE);
+    assert_eq!(network.copies(), ["value"; 3]);
+}
+
+#[test]
 fn late_put_does_not_undo_a_later_one() {
     let mut network = start(&[Versioned; 3]);
     network.late_link = Some((0, 2));

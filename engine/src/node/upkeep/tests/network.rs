@@ -59,6 +59,8 @@ pub(super) struct Network {
     in_flight: BTreeMap<(Instant, u64), (usize, Message)>,
     /// The requests from the first node to the second arrive only after they have timed out.
     pub(super) late_link: Option<(usize, usize)>,
+    /// This node reaches all sides of a partition.
+    pub(super) bridge: Option<usize>,
     pub(super) request_count: usize,
     pub(super) max_running_jobs: usize,
     pub(super) reports: Vec<Report>,
@@ -74,6 +76,7 @@ impl Network {
             nodes: Vec::new(),
             in_flight: BTreeMap::new(),
             late_link: None,
+            bridge: None,
             request_count: 0,
             max_running_jobs: 0,
             reports: Vec::new(),
@@ -378,7 +381,8 @@ impl Network {
     }
 
     fn is_reachable(&self, from: usize, to: usize) -> bool {
-        self.nodes[from].side.is_some() && self.nodes[from].side == self.nodes[to].side
+        let is_bridged = self.bridge.is_some_and(|bridge| bridge == from || bridge == to);
+        self.nodes[from].side.zip(self.nodes[to].side).is_some_and(|(own, other)| own == other || is_bridged)
     }
 
     fn reachable_from(&self, index: usize) -> Vec<usize> {
