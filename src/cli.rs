@@ -501,8 +501,13 @@ impl Arguments {
         }
     }
 
-    /// Returns a warning if the configuration file was named explicitly, but is empty.
+    /// Returns a warning if the configuration file was named explicitly but is empty, or has a setting without effect.
     pub fn config_warning(&self) -> Option<String> {
+        if self.config_file.has_demo_mdns && self.demo.is_requested {
+            let warning =
+                "ignoring `mdns` under [demo] in the configuration file; guests join with the --peer that `id` shows";
+            return Some(warning.to_owned());
+        }
         let path = self.config_file.empty_file.as_ref()?;
         Some(format!("{} is empty; using the default settings", path.display()))
     }

@@ -112,7 +112,7 @@ pub async fn run(mut config: Config) -> Result<ExitReason, Error> {
 
     if let session::Config::Node(node) = &mut config.session {
         script.check_addresses(node).await?;
-        node.needs_peer = node.expects_peers();
+        node.needs_peer = node.peer_need_of_script();
         // Peers would store values on a server that is about to exit, and take them for saved.
         if config.may_be_client && !is_lecture && script.is_brief() {
             node.mode = ModeChoice::Client;

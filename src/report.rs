@@ -145,6 +145,7 @@ fn format_peers(SessionView { state, demo, now, .. }: SessionView) -> String {
         let status = match peer.status {
             PeerStatus::Connected => "connected",
             _ if peer.has_left() => "not connected (it has left)",
+            _ if peer.refusal().is_some() => "not connected (refused)",
             PeerStatus::Unreachable => "not connected (unreachable)",
             PeerStatus::Known => "not connected",
         };

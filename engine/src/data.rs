@@ -194,18 +194,18 @@ impl DataDir {
         }
     }
 
-    /// Returns the text of [`Self::save_home`].
-    pub(crate) fn read_home(&mut self) -> Option<String> {
-        let mut home = None;
-        let result = CacheFile::new(self.cache_path(Prefix::Home)).read(|text, _| home = Some(text));
+    /// Returns the entries of [`Self::save_homes`].
+    pub(crate) fn read_homes(&mut self) -> Vec<String> {
+        let mut entries = Vec::new();
+        let result = CacheFile::new(self.cache_path(Prefix::Home)).read(|entry, _| entries.push(entry));
         self.warnings.extend(result.err().map(Warning::Data));
-        home
+        entries
     }
 
-    /// Remembers the local network that the directory belongs to.
-    pub(crate) fn save_home(&mut self, home: &str) {
+    /// Remembers the local networks that the directory belongs to.
+    pub(crate) fn save_homes(&mut self, entries: &[String]) {
         let path = self.cache_path(Prefix::Home);
-        if let Err(error) = self.mark_as_used().and_then(|()| membership::write_list(&path, &[home])) {
+        if let Err(error) = self.mark_as_used().and_then(|()| membership::write_list(&path, entries)) {
             self.warnings.push(Warning::Data(cache::not_written(&path, &error)));
         }
     }

@@ -18,7 +18,8 @@ mod signed;
 mod version;
 
 pub use address::{
-    AddressScope, Circuit, is_reachable_from_outside, is_safe_to_dial, peer_id_from_address, strip_peer_id,
+    AddressScope, Circuit, is_reachable_from_outside, is_safe_to_dial, leads_to_other_machines, peer_id_from_address,
+    strip_peer_id,
 };
 pub use defaults::{
     GREETING_DELAY, LAN_PROTOCOL, LISTEN_TIMEOUT, MAX_REPORTED_VALUE, MAX_SMALL_NETWORK, MDNS_QUERY_INTERVALS,

@@ -221,6 +221,8 @@ pub(super) struct ConfigFile {
     pub(super) theme: Option<Colors>,
     /// The path of the file, if the user has chosen it and it is empty.
     pub(super) empty_file: Option<PathBuf>,
+    /// Whether the file asks for mDNS in demos, which have none.
+    pub(super) has_demo_mdns: bool,
 }
 
 impl Default for ConfigFile {
@@ -231,6 +233,7 @@ impl Default for ConfigFile {
             themes: Themes::default(),
             theme: None,
             empty_file: None,
+            has_demo_mdns: false,
         }
     }
 }
@@ -274,7 +277,8 @@ impl ConfigFile {
             }
         }
 
-        let mut config = Self::default();
+        let has_demo_mdns = content.demo.remove("mdns").is_some_and(|value| value.get_ref().as_bool() == Some(true));
+        let mut config = Self { has_demo_mdns, ..Self::default() };
         for (name, table) in &content.networks {
             let table = table.get_ref();
             match config.networks.iter_mut().find(|known| known.name == *name) {

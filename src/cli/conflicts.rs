@@ -132,8 +132,11 @@ impl Arguments {
             return subcommand_conflict;
         }
 
-        if options.mdns.is_requested() && is_demo && self.demo.tcp.is_none() {
-            return Some("--mdns requires --tcp in a demo, whose nodes otherwise open no ports");
+        if options.mdns.is_requested() && is_demo {
+            return Some(
+                "--mdns cannot be used with demo, which would capture the values of the nodes nearby. To admit guests, \
+                 pass --tcp, and start them with the --peer that `id` shows",
+            );
         }
         if options.mdns.is_requested() && (inspect.is_some() || options.is_public()) {
             return Some("--mdns cannot be used with inspect or a public network");

@@ -187,9 +187,8 @@ pub(super) struct Options {
 /// Two flags for one choice. Unlike other flags, they are not off by default, so `=false` chooses the opposite.
 #[derive(Clone, Copy, Debug, Default, Args)]
 pub(super) struct MdnsFlags {
-    /// Discover peers on the local network with mDNS, and admit other networks too, which merges them. In a demo, this
-    /// requires --tcp [default: on for the local network alone, unless the node has named peers or --external, or listens
-    /// only on loopback]
+    /// Discover peers on the local network with mDNS, and admit other networks too, which merges them [default: on
+    /// for the local network alone, unless the node has named peers or --external, or listens only on loopback]
     #[arg(long, overrides_with = "no_mdns", help_heading = help::NETWORK)]
     #[arg(value_name = "BOOL", num_args = 0..=1, require_equals = true, default_missing_value = "true", hide_possible_values = true)]
     mdns: Option<bool>,
@@ -452,7 +451,7 @@ impl Options {
         let listen = self.listen.clone();
         let node = node::Config {
             listen,
-            mdns: if self.mdns.is_requested() { MdnsChoice::On } else { MdnsChoice::Off },
+            mdns: MdnsChoice::Off,
             seed: options.seed,
             demo_node_count: node_count,
             // A demo network teaches how libp2p itself behaves.

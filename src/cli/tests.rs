@@ -233,9 +233,8 @@ fn options_work_before_and_after_demo() {
 
 #[test]
 fn demo_that_listens_accepts_outside_peers() {
-    let demo = demo_config("kadscope demo 30 --tcp=127.0.0.1 --mdns");
-    assert_eq!((demo.node_count, demo.tcp_ip, demo.node.mdns.is_on()), (30, Some([127, 0, 0, 1].into()), true));
-    assert!(!node_config("kadscope demo --tcp=127.0.0.1").mdns.is_on(), "mDNS is off unless enabled");
+    let demo = demo_config("kadscope demo 30 --tcp=127.0.0.1");
+    assert_eq!((demo.node_count, demo.tcp_ip, demo.node.mdns.is_on()), (30, Some([127, 0, 0, 1].into()), false));
     let with_peer = node_config("kadscope demo --peer /ip4/127.0.0.1/tcp/4001 --listen /ip4/127.0.0.1/tcp/0");
     assert_eq!((with_peer.peers.len(), with_peer.listen.len()), (1, 1));
     assert_eq!(node_config("kadscope demo --peer /memory/7").peers.len(), 1);
@@ -418,7 +417,7 @@ fn invalid_arguments_are_explained() {
         ("kadscope --data folder demo", "--data cannot be used with demo"),
         ("kadscope run --demo --data folder -c help", "--data cannot be used with demo"),
         ("kadscope demo --peer /ip4/127.0.0.1/tcp/4001", "add --tcp or --listen /ip4/127.0.0.1/tcp/0"),
-        ("kadscope demo --mdns", "--tcp"),
+        ("kadscope demo --tcp=127.0.0.1 --mdns", "start them with the --peer"),
         ("kadscope demo --tcp=nowhere", "invalid IP address"),
         ("kadscope --peer /memory/1 --peer /ip4/127.0.0.1/tcp/4001 demo 12", "--peer /ip4/127.0.0.1/tcp/4001"),
         ("kadscope --protocol ipfs/kad", "must start with a slash"),

@@ -88,9 +88,10 @@ pub(crate) fn off_message(state: &State, demo: &DemoNetwork) -> String {
     if let Some(reason) = state.mdns_off_reason {
         return format!("{reason}.");
     }
-    let advice = if demo.exists() {
-        "start the demo with --tcp --mdns"
-    } else if state.session.program.is_some() {
+    if demo.exists() {
+        return "mDNS is off in a demo. With --tcp, guests can join with the --peer that `id` shows.".to_owned();
+    }
+    let advice = if state.session.program.is_some() {
         "start a node with `kadscope`. This program does not report its own mDNS"
     } else {
         "start a regular node with --mdns (with --data, also --move-data). The local network then gets its values. \

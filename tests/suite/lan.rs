@@ -41,13 +41,15 @@ fn create_lan(host_count: usize) -> Option<Lan> {
 }
 
 #[test]
-fn machine_joins_demo_network_by_mdns() {
+fn machine_joins_demo_network_with_the_command_that_id_shows() {
     let Some(lan) = create_lan(2) else { return };
-    let demo_args = ["demo", "40", "--expert", "--seed", "7", "--latency", "0", "--tcp=10.99.0.1", "--mdns"];
+    let demo_args = ["demo", "40", "--expert", "--seed", "7", "--latency", "0", "--tcp=10.99.0.1"];
     let mut teacher = start_tui(&lan, 1, &demo_args);
-    let mut student = start_tui(&lan, 2, &[]);
     teacher.wait_for("seeded keys: anyone can derive them");
-    student.wait_for("1 by mDNS");
+    teacher.run("id", "kadscope --peer 10.99.0.1:");
+    let screen = teacher.contents();
+    let address = screen.split("kadscope --peer ").nth(1).and_then(|rest| rest.split(' ').next());
+    let mut student = start_tui(&lan, 2, &["--peer", address.expect("the page has the command")]);
     student.wait_for_screen("a peer in its table", |screen| {
         screen.contains("Routing table · ") && !screen.contains("Routing table · 0 peers")
     });

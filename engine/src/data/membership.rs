@@ -120,9 +120,9 @@ impl LockedDir {
             self.move_files(&hash, &new_hash).map_err(io_error)?;
             has_moved = true;
         }
-        if start.may_move && self.has_home() {
-            self.leave_home().map_err(io_error)?;
-            has_moved = true;
+        if start.may_move {
+            has_moved |= self.has_home();
+            self.leave_homes().map_err(io_error)?;
         }
 
         let addresses = start.addresses();
@@ -163,8 +163,8 @@ impl LockedDir {
         (!is_admitted).then_some(Conflict::UnknownPeers { known })
     }
 
-    /// Forgets the home, and first its peers, which would join it to the next one.
-    fn leave_home(&self) -> io::Result<()> {
+    /// Forgets the homes, and first their peers, which would join them to the next one.
+    fn leave_homes(&self) -> io::Result<()> {
         remove_if_present(&Prefix::Peers.path(&self.dir, &self.network.cache_hash(Discovery::Mdns)))?;
         remove_if_present(&self.home_path())
     }

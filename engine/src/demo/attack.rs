@@ -49,7 +49,7 @@ impl Network {
             return Ok(());
         }
         Err("refused: nodes may be made malicious only in an isolated network. Restart the demo without --tcp, \
-             --listen, --mdns, --peer or --external"
+             --listen, --peer or --external"
             .to_owned())
     }
 

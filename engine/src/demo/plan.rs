@@ -187,7 +187,6 @@ impl Plan {
             config.listen = vec![address];
             config.peers = Vec::new();
             config.external = Vec::new();
-            config.mdns = node::MdnsChoice::Off;
             config.mode = ModeChoice::Server;
         }
         config

@@ -163,9 +163,18 @@ pub fn peer_id_from_address(address: &Multiaddr) -> Option<PeerId> {
 pub fn is_reachable_from_outside(address: &Multiaddr) -> bool {
     match address.iter().next() {
         Some(Protocol::Memory(_)) | None => false,
-        Some(Protocol::Ip4(ip)) => !ip.is_loopback(),
+        Some(Protocol::Ip4(ip)) => leads_to_other_machines(ip.into()),
         Some(Protocol::Ip6(ip)) => !ip.is_loopback(),
         Some(_) => true,
+    }
+}
+
+/// Returns whether an address of this machine is one at which libp2p can talk to others.
+pub fn leads_to_other_machines(ip: IpAddr) -> bool {
+    match ip {
+        // On a network that has only IPv6, the system's translator takes an address in 192.0.0.0/29 (RFC 7335).
+        IpAddr::V4(ip) => !ip.is_loopback() && !matches!(ip.octets(), [192, 0, 0, 0..8]),
+        IpAddr::V6(ip) => !ip.is_loopback() && !ip.is_unicast_link_local(),
     }
 }
 

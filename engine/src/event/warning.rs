@@ -269,26 +269,28 @@ pub enum Warning {
     /// A peer's record was refused for lack of room.
     #[error("the store is full, so new records from peers are refused; restart with a --max-records above {limit}")]
     StoreFull { limit: usize },
-    /// A confined node has refused a caller. `is_saved` tells whether a data directory has its home.
+    /// A confined node has refused a caller.
+    #[error("refused a connection from {from}, which is outside the local network. {remedy}")]
+    OutsideCaller { from: String, remedy: OutsiderRemedy },
+    /// A confined node has a link that is not one of its homes.
     #[error(
-        "refused a connection from {from}, which is outside the local network. To serve other networks instead, \
-         restart with --no-mdns{}",
-        if *.is_saved { " --move-data, which gives them the saved values" } else { "" }
-    )]
-    OutsideCaller { from: String, is_saved: bool },
-    /// A confined node has a link that is not its home.
-    #[error(
-        "{network} is not this node's home, so it keeps its {}. To share values there, `dial` a peer{}",
+        "{network} is not this node's home, so it keeps its {}. To share values there, `dial` a new peer{}",
         pluralize(*.value_count, "value"),
         if *.is_saved {
-            " or add --move-data; to start empty, use another --data"
+            " or restart with --move-data. Containers, whose network often changes, need --mdns, which admits any address"
         } else {
             "; to start empty, restart kadscope"
         }
     )]
     OtherLocalNetwork { network: String, value_count: usize, is_saved: bool },
-    #[error("this node has moved its home to the present network, {subnet}, whose peers now get its values")]
-    HomeMoved { subnet: String },
+    /// A network has become a home beside others, of which one may have had to make room.
+    #[error(
+        "{subnet} is now a home too, so its peers get this node's {}{}",
+        pluralize(*.value_count, "value"),
+        .replaced.as_ref().map_or_default(|old| format!(". It replaces {old}, the least recently visited home"))
+    )]
+    #[strum(serialize = "home_moved")]
+    HomeAdded { subnet: String, value_count: usize, replaced: Option<String> },
     /// A viewer's command has to wait. The message quotes it.
     #[error("{0}")]
     #[strum(serialize = "other")]
@@ -297,6 +299,22 @@ pub enum Warning {
     #[error("{0}")]
     #[strum(serialize = "other")]
     Recorded(String),
+}
+
+/// How a confined node can come to serve other networks.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, thiserror::Error)]
+pub enum OutsiderRemedy {
+    #[error("To serve other networks instead, restart with --no-mdns")]
+    NoMdns,
+    /// A data directory has a home.
+    #[error("To serve other networks instead, restart with --no-mdns --move-data, which gives them the saved values")]
+    MoveData,
+    /// The node has peers on its local network.
+    #[error(
+        "To share all values with any address, restart this node and its peers with --mdns. With --no-mdns, it would \
+         lose those peers"
+    )]
+    Mdns,
 }
 
 /// A hint that is appended when a peer closed the connection before the handshake completed.
@@ -495,9 +513,9 @@ impl Warning {
                 remedy: "start with --no-mdns".to_owned(),
             }),
             Self::Data(DataWarning::WithoutMdns),
-            Self::OutsideCaller { from: "5.6.7.8".to_owned(), is_saved: false },
+            Self::OutsideCaller { from: "5.6.7.8".to_owned(), remedy: OutsiderRemedy::NoMdns },
             Self::OtherLocalNetwork { network: subnet(), value_count: 7, is_saved: false },
-            Self::HomeMoved { subnet: subnet() },
+            Self::HomeAdded { subnet: subnet(), value_count: 7, replaced: None },
             Self::Data(DataWarning::Confined { subnet: subnet() }),
             Self::Data(DataWarning::MovedWithPort),
         ]

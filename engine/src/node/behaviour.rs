@@ -80,7 +80,7 @@ impl Behaviour {
             .with_cache_size(0);
         Ok(Self {
             limits: build_connection_limits(config).into(),
-            home_label: hooks.gate.is_some().then(HomeLabel::default).into(),
+            home_label: hooks.gate.clone().map(HomeLabel::new).into(),
             kad: Kademlia::new(me, build_kad(config)?, config, hooks),
             identify: Boxed(identify::Behaviour::new(identify)),
             ping: Boxed(ping::Behaviour::new(ping::Config::new())),

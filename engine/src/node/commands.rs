@@ -105,7 +105,7 @@ impl Node {
                 if let Some(peer) = target.peer() {
                     ctx.kademlia().refusals.forget(&peer);
                     if let Some(gate) = &ctx.gate {
-                        gate.invite(peer);
+                        gate.lock().invite(peer);
                     }
                 }
                 let handled = match self.peers.dial(ctx, &mut self.routing, command_id, target) {

@@ -15,7 +15,7 @@ use parking_lot::Mutex;
 use super::{
     Contact, Counter, ExitControl, JoinProgress, JoinSink, Policy, SavedState, Security, StatisticsSink, SwarmKey,
     discovery::{Access, DiscoverySettings, MdnsChoice, choose_discovery},
-    home::Home,
+    home::SavedHomes,
     link::PathEnd,
     transport,
 };
@@ -59,6 +59,14 @@ impl fmt::Display for SlowAfter {
             Self::Off => f.write_str("off"),
         }
     }
+}
+
+/// When a `get` fails until any peer has responded, because this node's own value may be outdated.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum PeerNeed {
+    Never,
+    WhileAway,
+    Always,
 }
 
 /// What the user has chosen about the network of a data directory.
@@ -110,8 +118,8 @@ pub struct Config {
     pub republish_interval: Duration,
     /// The data directory in which this node's records and known peers persist across restarts.
     pub data: Option<SharedDataDir>,
-    /// The local network that the data directory belongs to, unless this start lifts the confinement to it.
-    pub home: Option<Home>,
+    /// The local networks that the data directory belongs to, unless this start lifts the confinement to them.
+    pub homes: SavedHomes,
     /// Warnings to emit at startup.
     pub warnings: Vec<Warning>,
     /// The limit on stored values and, separately, on keys with providers. A regular node's own records count
@@ -121,8 +129,7 @@ pub struct Config {
     pub is_reachable: bool,
     /// Whether the peers are strangers on the internet, who must not learn this machine's private addresses.
     pub is_public: bool,
-    /// Whether a `get` fails until any peer has responded, because this node's own value may be outdated.
-    pub needs_peer: bool,
+    pub needs_peer: PeerNeed,
     /// The records that other peers accept. This node refuses to publish any others.
     pub record_rules: RecordRules,
     /// The number of nodes in the demo network, or 0 if this is not a demo node.
@@ -175,12 +182,12 @@ impl Config {
             record_ttl: RECORD_TTL,
             republish_interval: REPUBLISH,
             data: None,
-            home: None,
+            homes: SavedHomes::default(),
             warnings: Vec::new(),
             max_records: DEFAULT_MAX_RECORDS,
             is_reachable: true,
             is_public: false,
-            needs_peer: false,
+            needs_peer: PeerNeed::Never,
             record_rules: RecordRules::Signed,
             demo_node_count: 0,
             seed: None,
@@ -209,9 +216,9 @@ impl Config {
         self.mdns.is_on() && self.protocol == PROTOCOL && self.security.swarm_key.is_none() && !self.policy.is_simulated
     }
 
-    /// Returns whether the node talks only to this machine and to one local network.
+    /// Returns whether the node talks only to this machine and to its homes.
     pub(super) fn is_confined(&self) -> bool {
-        self.home.is_some() || (self.mdns == MdnsChoice::OnByDefault && self.network.is_none())
+        !self.homes.homes.is_empty() || (self.mdns == MdnsChoice::OnByDefault && self.network.is_none())
     }
 
     fn listens_at(&self, address: &Multiaddr) -> bool {
@@ -295,10 +302,10 @@ impl Config {
 
         let mut data = DataDir::open(locked, discovery)?;
         if mdns != MdnsChoice::On {
-            self.home = data.read_home().as_deref().and_then(Home::parse);
+            self.homes = SavedHomes::from_entries(&data.read_homes());
         }
         if !mdns.is_on()
-            && let Some(home) = self.home
+            && let Some(home) = self.homes.homes.last()
         {
             self.warnings.push(Warning::Data(DataWarning::Confined { subnet: home.subnet().to_string() }));
         }
@@ -313,11 +320,19 @@ impl Config {
         self.data.as_ref().is_some_and(|data| data.lock().peers_file().exists())
     }
 
-    /// Returns whether the node names peers, or continues in a network without mDNS. One that listens only on loopback
-    /// and has never had a peer is in no network.
-    pub fn expects_peers(&self) -> bool {
+    /// Returns when a script must not trust its own copy of a value.
+    ///
+    /// It expects peers if it names some, or continues in a network without mDNS. One that listens only on loopback and
+    /// has never had a peer is in no network.
+    pub fn peer_need_of_script(&self) -> PeerNeed {
         let is_in_network = self.has_saved_peers() || !self.discovery_settings(None).is_loopback_only;
-        !self.peers.is_empty() || (self.mdns.off_reason() == Some(MdnsOffReason::SavedNetwork) && is_in_network)
+        if !self.peers.is_empty() || (self.mdns.off_reason() == Some(MdnsOffReason::SavedNetwork) && is_in_network) {
+            PeerNeed::Always
+        } else if self.has_saved_peers() && self.mdns.is_on() {
+            PeerNeed::WhileAway
+        } else {
+            PeerNeed::Never
+        }
     }
 
     /// Returns how often records held for other peers are replicated.

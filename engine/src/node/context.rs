@@ -44,7 +44,7 @@ pub(super) struct Context {
     pub(super) swarm: Swarm<Behaviour>,
     /// This is `None` for a demo node.
     pub(super) byte_counter: Option<transport::ByteCounter>,
-    /// This is `None` unless the node is confined to its home.
+    /// This is `None` unless the node is confined to its homes.
     pub(super) gate: Option<Gate>,
     observer: Option<Box<dyn Observer>>,
     /// The mode that was last reported.
@@ -56,7 +56,7 @@ impl Context {
     pub(super) fn new(config: Config, observer: Option<Box<dyn Observer>>) -> Result<Self, Error> {
         let local_peer_id = config.identity.public().to_peer_id();
         let byte_counter = (!config.policy.is_simulated).then(transport::ByteCounter::default);
-        let gate = config.is_confined().then(|| Gate::new(config.home));
+        let gate = config.is_confined().then(|| Gate::new(config.homes.clone()));
         let guesses = config.policy.extends_kad.then(|| Guesses::new(&config.protocol));
         let hooks = Hooks { gate: gate.clone(), guesses, ..Hooks::default() };
         let mut transport = transport::build(
@@ -90,6 +90,10 @@ impl Context {
 
     pub(super) fn kademlia_mut(&mut self) -> &mut Kademlia {
         &mut self.swarm.behaviour_mut().kad
+    }
+
+    pub(super) fn value_count(&mut self) -> usize {
+        self.kad().store_mut().value_count()
     }
 
     pub(super) fn versions(&mut self) -> &mut version_protocol::Behaviour {

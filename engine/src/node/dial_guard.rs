@@ -6,7 +6,12 @@ use std::net::IpAddr;
 
 use futures::{FutureExt as _, StreamExt as _, future::BoxFuture, stream::FuturesUnordered};
 
-use super::{Config, MdnsChoice, home::Gate, host::interfaces, transport};
+use super::{
+    Config, MdnsChoice,
+    home::{Gate, SavedHomes},
+    host::interfaces,
+    transport,
+};
 use crate::{
     command::{DialTarget, NodeCommand},
     dht::{AddressScope, Failure, Multiaddr},
@@ -26,7 +31,7 @@ pub async fn check_command(config: &Config, command: &NodeCommand) -> Result<(),
     if !is_guarded(config) {
         return Ok(());
     }
-    let gate = config.is_confined().then(|| Gate::new(None));
+    let gate = config.is_confined().then(|| Gate::new(SavedHomes::default()));
     check_addresses(gate, Vec::from_iter(typed_address(command))).await
 }
 

@@ -1,297 +1,115 @@
-//! Decides whom a node talks to while it is confined to this machine and one local network, its home.
+//! Decides whom a node talks to while it is confined to this machine and a few local networks, its homes.
 //!
-//! The `rule` module decides. A [`Gate`] gives it the present links and the peers that the node knows. The transport
-//! asks the gate about every connection, and kad about every referral.
+//! [`Homes`] decides, and a [`Gate`] gives it the present links and the time. The transport asks the gate about every
+//! connection, and kad about every referral.
 
+mod network;
 mod rule;
 
-pub use rule::Home;
-pub(super) use rule::Verdict;
+pub(super) use network::Label;
+pub use network::SavedHomes;
+pub(super) use rule::{AddedHome, Homes, Role, Verdict};
 
 use std::{
-    collections::{HashMap, HashSet},
-    mem,
     net::IpAddr,
     sync::Arc,
-    time::Duration,
+    time::{Duration, Instant},
 };
 
-use hashlink::LinkedHashSet;
-use netdev::ipnet::IpNet;
-use parking_lot::Mutex;
-use tokio::{
-    sync::Mutex as AsyncMutex,
-    task::spawn_blocking,
-    time::{Instant, sleep},
-};
+use parking_lot::{Mutex, MutexGuard};
+use tokio::{sync::Mutex as AsyncMutex, task::spawn_blocking, time::sleep};
 
-use super::host::{
-    interfaces,
-    links::{self, Link},
-};
+use super::host::links;
 use crate::dht::PeerId;
-use rule::{Location, Situation, Standing};
 
 /// How long one reading of the links decides on new connections. No machine changes its network faster.
 const MAX_READING_AGE: Duration = Duration::from_millis(200);
-/// How long a gateway gets to show its MAC address.
-const GATEWAY_WAIT: Duration = Duration::from_secs(2);
-const HEAD_START: Duration = Duration::from_secs(1);
 /// How often the links are read while a verdict has to wait.
 const RETRY_INTERVAL: Duration = Duration::from_millis(50);
-/// Every script has a new ID, so the peers that were heard least recently are forgotten.
-const MAX_KNOWN_PEERS: usize = 4_096;
-
-/// What has happened since the node last asked.
-#[derive(Default)]
-pub(super) struct News {
-    /// Whether the links or the home are different, and with them perhaps a verdict.
-    pub(super) has_changed: bool,
-    /// Whether the node has left one home for another.
-    pub(super) has_moved: bool,
-    /// A caller that was refused as [`Verdict::Outside`].
-    pub(super) outsider: Option<IpAddr>,
-    /// The subnet of a link on which strangers are refused as [`Verdict::Away`].
-    pub(super) foreign_subnet: Option<IpNet>,
-}
-
-#[derive(Default)]
-struct State {
-    links: Vec<Link>,
-    read_at: Option<Instant>,
-    /// Since when the link with this subnet has had no MAC address of a gateway.
-    without_gateway_since: HashMap<IpNet, Instant>,
-    /// When another machine first called or was dialed, since the addresses of this one have changed.
-    first_call_at: Option<Instant>,
-    home: Option<Home>,
-    known: LinkedHashSet<PeerId>,
-    /// The strangers that the user has dialed, until they turn out to be servers.
-    invited: HashSet<PeerId>,
-    news: News,
-}
-
-impl State {
-    fn situation(&self) -> Situation<'_> {
-        let is_head_start = self.first_call_at.is_none_or(|time| time.elapsed() < HEAD_START);
-        Situation { links: &self.links, home: self.home, is_head_start }
-    }
-
-    fn locate(&self, ip: IpAddr) -> Location {
-        let mut own = self.links.iter().flat_map(|link| &link.addresses);
-        let is_own = own.any(|address| address.addr() == ip) || interfaces::has_address(ip);
-        if is_own { Location::ThisMachine } else { Location::At(ip) }
-    }
-
-    fn judge(&self, peer: &PeerId, ip: IpAddr) -> Verdict {
-        let is_known = self.known.contains(peer) || self.invited.contains(peer);
-        self.situation().judge(self.locate(ip), if is_known { Standing::Known } else { Standing::Stranger })
-    }
-
-    fn judge_stranger(&self, location: Location) -> Verdict {
-        self.situation().judge(location, Standing::Stranger)
-    }
-
-    /// Returns the link of another machine, or the link with the best route for this one.
-    fn link_of(&self, location: Location) -> Option<&Link> {
-        let links = self.links.iter().filter(|link| match location {
-            Location::ThisMachine => true,
-            Location::At(ip) => link.contains(ip),
-        });
-        links.max_by_key(|link| link.route)
-    }
-
-    fn set_links(&mut self, mut links: Vec<Link>) {
-        let now = Instant::now();
-        let earlier = mem::take(&mut self.without_gateway_since);
-        for link in links.iter_mut().filter(|link| link.gateway.is_none()) {
-            let since = earlier.get(&link.subnet()).copied().unwrap_or(now);
-            self.without_gateway_since.insert(link.subnet(), since);
-            link.is_settling = now - since < GATEWAY_WAIT;
-        }
-
-        self.news.has_changed |= links != self.links;
-        self.links = links;
-        self.read_at = Some(now);
-        self.home = self.home.map(|home| home.update(&self.links));
-        if self.judge_stranger(Location::ThisMachine) == Verdict::Away {
-            self.news.foreign_subnet = self.link_of(Location::ThisMachine).map(Link::subnet);
-        }
-    }
-
-    fn set_home(&mut self, home: Home) {
-        // The peers of a former home would join it to the new one.
-        if self.home.replace(home).is_some() {
-            self.known.clear();
-            self.news.has_moved = true;
-            self.news.foreign_subnet = None;
-        }
-        self.news.has_changed = true;
-    }
-
-    /// Makes the link of another machine the home.
-    fn settle_at(&mut self, location: Location) {
-        if location != Location::ThisMachine
-            && let Some(home) = self.link_of(location).map(Home::at)
-        {
-            self.set_home(home);
-        }
-    }
-
-    fn remember(&mut self, peer: PeerId) {
-        self.known.insert(peer);
-        if self.known.len() > MAX_KNOWN_PEERS {
-            self.known.pop_front();
-        }
-    }
-}
+/// How long the system gets to report a link over which a connection has been made.
+const CARRIER_WAIT: Duration = Duration::from_secs(2);
 
 /// Applies the rule for one node. Clones share their state.
 #[derive(Clone)]
 pub(super) struct Gate {
-    state: Arc<Mutex<State>>,
-    /// Held while the links are being read, so that many connections share one reading.
-    reader: Arc<AsyncMutex<()>>,
+    homes: Arc<Mutex<Homes>>,
+    /// When the links were last read. It is held during a reading, so that many connections share one.
+    read_at: Arc<AsyncMutex<Option<Instant>>>,
 }
 
 impl Gate {
-    pub(super) fn new(home: Option<Home>) -> Self {
-        Self { state: Arc::new(Mutex::new(State { home, ..State::default() })), reader: Arc::default() }
+    pub(super) fn new(saved: SavedHomes) -> Self {
+        Self { homes: Arc::new(Mutex::new(Homes::new(saved))), read_at: Arc::default() }
     }
 
-    pub(super) fn home(&self) -> Option<Home> {
-        self.state.lock().home
-    }
-
-    pub(super) fn set_home(&self, home: Home) {
-        self.state.lock().set_home(home);
-    }
-
-    pub(super) fn take_news(&self) -> News {
-        mem::take(&mut self.state.lock().news)
-    }
-
-    /// Judges a peer by the last reading of the links.
-    pub(super) fn judge(&self, peer: &PeerId, ip: IpAddr) -> Verdict {
-        self.state.lock().judge(peer, ip)
-    }
-
-    /// Judges a peer that the node has never met, by the last reading of the links.
-    pub(super) fn judge_stranger(&self, ip: IpAddr) -> Verdict {
-        let state = self.state.lock();
-        state.judge_stranger(state.locate(ip))
-    }
-
-    pub(super) fn knows(&self, peer: &PeerId) -> bool {
-        self.state.lock().known.contains(peer)
+    /// Returns the rule, which judges by the last reading of the links.
+    pub(super) fn lock(&self) -> MutexGuard<'_, Homes> {
+        self.homes.lock()
     }
 
     /// Judges a new connection by the present links. The verdict is never [`Verdict::Wait`].
     pub(super) async fn admit(&self, peer: PeerId, ip: IpAddr) -> Verdict {
         // On Windows, a dead gateway delays every reading by seconds, which must not slow down lookups.
-        if self.knows(&peer) && self.judge(&peer, ip) == Verdict::Admitted {
+        let is_known = self.lock().knows(&peer);
+        if is_known && self.lock().judge(&peer, ip) == Verdict::Admitted {
             return Verdict::Admitted;
         }
-        let mut max_age = MAX_READING_AGE;
+        self.read_links(MAX_READING_AGE).await;
         loop {
-            self.read_links(max_age).await;
-            match self.try_admit(peer, ip) {
-                Verdict::Wait => sleep(RETRY_INTERVAL).await,
-                verdict => return verdict,
+            let verdict = self.lock().admit(&peer, ip, Instant::now());
+            if verdict != Verdict::Wait {
+                return verdict;
             }
-            max_age = RETRY_INTERVAL;
+            self.read_links_again().await;
         }
     }
 
-    fn try_admit(&self, peer: PeerId, ip: IpAddr) -> Verdict {
-        let mut state = self.state.lock();
-        let location = state.locate(ip);
-        if location != Location::ThisMachine {
-            state.first_call_at.get_or_insert_with(Instant::now);
+    /// Judges a connection whose handshake has shown that its link is up.
+    pub(super) async fn admit_connected(&self, peer: PeerId, ip: IpAddr) -> Verdict {
+        let deadline = Instant::now() + CARRIER_WAIT;
+        loop {
+            let verdict = self.admit(peer, ip).await;
+            if verdict != Verdict::LinkDown || Instant::now() >= deadline {
+                return verdict;
+            }
+            self.read_links_again().await;
         }
-        let verdict = state.judge(&peer, ip);
-        if verdict == Verdict::Away {
-            state.news.foreign_subnet = state.link_of(location).map(Link::subnet);
-        }
-        verdict
     }
 
     /// Returns whether an address is on none of this machine's links. It waits only if the last reading says so.
     pub(super) async fn is_outside(&self, ip: IpAddr) -> bool {
-        if self.judge_stranger(ip) == Verdict::Outside {
+        let is_outside = || self.lock().judge_stranger(ip) == Verdict::Outside;
+        if is_outside() {
             self.read_links(MAX_READING_AGE).await;
         }
-        self.judge_stranger(ip) == Verdict::Outside
+        is_outside()
     }
 
     /// Reads the links until every gateway has responded, or has had its time.
     pub(super) async fn survey(self) {
         self.read_links(Duration::ZERO).await;
-        while self.state.lock().links.iter().any(|link| link.is_settling) {
+        while self.lock().is_settling() {
             sleep(MAX_READING_AGE).await;
             self.read_links(MAX_READING_AGE).await;
         }
     }
 
-    async fn read_links(&self, max_age: Duration) {
-        let _reader = self.reader.lock().await;
-        let is_stale = self.state.lock().read_at.is_none_or(|time| time.elapsed() >= max_age);
-        if !is_stale {
+    pub(super) async fn read_links(&self, max_age: Duration) {
+        let mut read_at = self.read_at.lock().await;
+        if read_at.is_some_and(|time| time.elapsed() < max_age) {
             return;
         }
-        let previous = self.state.lock().links.clone();
+        let previous = self.lock().links();
         // A reading fails if the process is out of files, and the last one then stays in force.
-        if let Ok(Some(links)) = spawn_blocking(move || links::read(&previous)).await {
-            self.state.lock().set_links(links);
+        if let Ok(Some(reading)) = spawn_blocking(move || links::read(&previous)).await {
+            let now = Instant::now();
+            *read_at = Some(now);
+            self.lock().on_reading(reading, now);
         }
     }
 
-    /// Forgets what held only for the network that this machine may have left.
-    pub(super) fn on_addresses_changed(&self) {
-        let mut state = self.state.lock();
-        state.invited.clear();
-        state.first_call_at = None;
-    }
-
-    pub(super) fn on_outsider_refused(&self, ip: IpAddr) {
-        self.state.lock().news.outsider = Some(ip);
-    }
-
-    /// Admits a peer that the user has dialed, on any link.
-    pub(super) fn invite(&self, peer: PeerId) {
-        let mut state = self.state.lock();
-        if !state.known.contains(&peer) {
-            state.invited.insert(peer);
-        }
-    }
-
-    /// Admits a peer that a data directory has saved at its home, on any link.
-    pub(super) fn remember(&self, peer: PeerId) {
-        self.state.lock().remember(peer);
-    }
-
-    /// Handles a peer that uses or serves the DHT. The first one on another machine decides the home.
-    pub(super) fn on_member(&self, peer: PeerId, ip: IpAddr) {
-        let mut state = self.state.lock();
-        if state.home.is_none() {
-            let location = state.locate(ip);
-            state.settle_at(location);
-        }
-        if state.judge(&peer, ip) == Verdict::Admitted {
-            state.remember(peer);
-        }
-    }
-
-    /// Handles a peer that serves the DHT. If it is a stranger that the user has dialed, its link becomes the home.
-    pub(super) fn on_server(&self, peer: PeerId, ip: IpAddr) {
-        let mut state = self.state.lock();
-        if state.invited.remove(&peer) {
-            let location = state.locate(ip);
-            if state.judge_stranger(location) == Verdict::Away {
-                state.settle_at(location);
-            }
-            state.remember(peer);
-        }
-        drop(state);
-        self.on_member(peer, ip);
+    async fn read_links_again(&self) {
+        sleep(RETRY_INTERVAL).await;
+        self.read_links(RETRY_INTERVAL).await;
     }
 }

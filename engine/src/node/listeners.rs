@@ -32,7 +32,7 @@ use super::{
     transport,
 };
 use crate::{
-    dht::{Failure, Multiaddr, plain_error_message},
+    dht::{Failure, Multiaddr, leads_to_other_machines, plain_error_message},
     event::{Event, Warning},
 };
 use monitor::InterfaceMonitor;
@@ -51,6 +51,8 @@ pub(super) struct Listeners {
     is_check_pending: bool,
     last_file_shortage_warning: Option<Instant>,
     reported_lan_address: Option<IpAddr>,
+    /// This machine's address on the link where it first met a peer.
+    address_beside_peers: Option<IpAddr>,
 }
 
 /// A reason to call [`Listeners::on_event`].
@@ -86,6 +88,7 @@ impl Listeners {
             is_check_pending: listens_on_ip,
             last_file_shortage_warning: None,
             reported_lan_address: None,
+            address_beside_peers: None,
         }
     }
 
@@ -105,6 +108,7 @@ impl Listeners {
             ListenersEvent::InterfacesChanged(changes) => {
                 for change in &changes {
                     report_interface_change(ctx, change);
+                    self.address_beside_peers.take_if(|address| *address == change.address);
                 }
                 self.report_lan_address(ctx);
                 Some(changes)
@@ -116,13 +120,25 @@ impl Listeners {
         }
     }
 
+    pub(super) fn on_peer_connected(&mut self, ctx: &mut Context, peer: IpAddr) {
+        if let IpAddr::V4(peer) = peer
+            && self.reported_lan_address.is_some()
+            && self.address_beside_peers.is_none()
+        {
+            self.address_beside_peers = lan_address::address_beside(peer);
+            if self.address_beside_peers.is_some() {
+                self.report_lan_address(ctx);
+            }
+        }
+    }
+
     /// Says which address is best if there is a choice. A viewer cannot tell, because it may run on another machine.
     pub(super) fn report_lan_address(&mut self, ctx: &mut Context) {
-        let is_candidate = |ip: &IpAddr| ip.is_ipv4() && !ip.is_loopback();
+        let is_candidate = |ip: &IpAddr| ip.is_ipv4() && leads_to_other_machines(*ip);
         let ips: BTreeSet<IpAddr> =
             ctx.swarm.listeners().filter_map(transport::ip_address).filter(is_candidate).collect();
         if ips.len() > 1
-            && let Some(address) = lan_address()
+            && let Some(address) = self.address_beside_peers.or_else(lan_address)
             && self.reported_lan_address.replace(address) != Some(address)
         {
             ctx.emit(Event::LanAddress { address });

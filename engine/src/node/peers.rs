@@ -4,6 +4,7 @@ mod addresses;
 mod connected_peer;
 mod connections;
 mod dial;
+mod homes;
 mod identify;
 mod ipfs_nodes;
 mod joining;
@@ -22,6 +23,7 @@ mod warnings;
 
 pub(super) use connected_peer::{ConnectedPeer, ConnectionStatus, IdentifyInfo};
 pub(super) use dial::dial_failure_reply;
+pub(super) use homes::warn_of_added_home;
 #[cfg(feature = "fuzzing")]
 pub use mdns::fuzz_mdns_packet;
 pub(super) use returned::SourcedAddress;

@@ -98,7 +98,8 @@ fn template_has_every_setting_with_its_default() {
 
     let options = [SectionName::Node.options(), SectionName::Demo.options()].concat();
     assert!(TEMPLATE.contains("#[demo]"), "the [demo] section is missing");
-    for name in options.iter().filter_map(Arg::get_long) {
+    // A section cannot have both `mdns` and `no-mdns`.
+    for name in options.iter().filter_map(Arg::get_long).filter(|name| *name != "mdns") {
         assert!(TEMPLATE.contains(&format!("\n#{name} = ")), "{name} is missing");
     }
 }
@@ -154,6 +155,7 @@ fn mdns_is_off_by_default_with_named_peers_or_on_loopback() {
         ("kadscope --network ipfs-lan", "[node]\nmdns = false", Off),
         ("kadscope --network ipfs --no-mdns=false", "", Off),
         ("kadscope demo --tcp=127.0.0.1 --no-mdns=false", "", Off),
+        ("kadscope demo", "[demo]\ntcp = \"127.0.0.1\"\nmdns = true", Off),
     ] {
         assert_eq!(node_config(line, config).mdns, expected, "{line} with {config:?}");
     }
@@ -310,7 +312,6 @@ fn errors_name_line_setting_and_fix() {
         ("[themes.x]\nfocus = 'red'", "2: `focus = 'red'`: expected one of: background"),
         ("theme = dark", "1: `theme = dark`:"),
         ("[node]\nrecord = 'a'\nrecord-ttl = 'soon'", "3: `record-ttl = 'soon'`: "),
-        ("[demo]\nk = 4\nmdns = true", "3: `mdns = true`: --mdns requires --tcp"),
         ("[demo]\nk = 4\nnodes = 0", "3: `nodes = 0`: node count must be at least 1"),
         ("[inspect]\nk = 10\nmode = 'server'", "3: `mode = 'server'`: inspect always runs in client mode"),
         ("[node]\nk = 2\nalpha = 3", "2: `k = 2`: --alpha must be between 1 and 2"),

@@ -21,7 +21,7 @@ pub(super) fn write(page: &mut PageWriter, scene: &Scene) {
         // A `dial` from a node with mDNS would merge two networks, unless both are on the same local one.
         let is_on_local_network =
             state.session.mdns && state.listen_addresses.contains(address) && scope != Some(AddressScope::Public);
-        if is_on_local_network || state.session.is_demo() {
+        if is_on_local_network || scope == Some(AddressScope::Process) {
             let place = match scope {
                 Some(AddressScope::Process) => "another node of this demo network",
                 Some(AddressScope::Machine) => "another kadscope on this machine",

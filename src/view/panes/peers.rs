@@ -136,7 +136,7 @@ fn legend<'a>(scene: &Scene, width: u16, peers: impl Iterator<Item = &'a Peer>) 
     }
     for peer in peers {
         let label = StatusLabel::for_peer(scene, &peer.id);
-        let is_unusual = label.glyph != StatusLabel::new(scene, peer.status).glyph;
+        let is_unusual = label.glyph != StatusLabel::new(scene, peer.status).glyph || peer.refusal().is_some();
         if is_unusual {
             legend.push(label.glyph, label.style, label.word);
         }

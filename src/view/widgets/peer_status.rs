@@ -43,6 +43,7 @@ impl StatusLabel {
         let (glyph, style) = match condition {
             PeerCondition::OtherDht => ("≠", theme.active),
             PeerCondition::Left => ("×", theme.quiet),
+            PeerCondition::Refused => ("×", theme.bad),
             PeerCondition::Silent => ("∅", theme.active),
             PeerCondition::Mentioned => ("·", theme.quiet),
         };

@@ -267,9 +267,9 @@ impl fmt::Display for Failure {
                 return write!(f, "open file limit of {limit} reached (`ulimit -n`); each connection uses one file");
             }
             Self::NotLocal => "not dialed: the address is outside the local network",
-            Self::Away => "this node belongs to another network, and admits only the peers that it knows",
-            Self::PeerLocalOnly => "the peer may serve only its own network, unless it is started with --no-mdns",
-            Self::PeerAway => "the peer belongs to another network, and admits only the peers that it knows",
+            Self::Away => "refused: this node belongs to another network, and admits only known peers",
+            Self::PeerLocalOnly => "refused: the peer serves only its own network, and only its user can change that",
+            Self::PeerAway => "refused: the peer belongs to another network, and admits only known peers",
             Self::Other(message) if message.is_empty() => "no reason given",
             Self::Other(message) => return f.write_str(&sanitize_message(message)),
         };

@@ -409,7 +409,7 @@ fn mdns_command_reports_that_mdns_is_disabled() {
 
     assert_starts_with(&stdout_text(&output), "ok: mDNS is off: to enable it, start a regular node");
     let in_demo = stdout_text(&run_kadscope(&["--demo=2"], &["mdns"]));
-    assert_eq!(in_demo, "ok: mDNS is off: to enable it, start the demo with --tcp --mdns.\n");
+    assert_eq!(in_demo, "ok: mDNS is off in a demo. With --tcp, guests can join with the --peer that `id` shows.\n");
 }
 
 #[test]

@@ -1,10 +1,11 @@
-//! Lists a node's home among its protocols, for the peers on this machine only.
+//! Lists a node's homes among its protocols.
 //!
-//! Identify thereby tells them the home before they exchange a value, and pushes any change.
+//! Identify thereby tells peers the homes before they exchange a value, and pushes any change.
 
 use std::{
     collections::{HashMap, VecDeque},
     convert::Infallible,
+    net::{IpAddr, Ipv4Addr},
     task::{Context, Poll},
 };
 
@@ -21,42 +22,51 @@ use libp2p::{
     },
 };
 
-use crate::node::{home::Home, transport};
+use crate::node::{
+    home::{Gate, Label},
+    transport,
+};
 
 const PREFIX: &str = "/kadscope/home/";
 
-type Label = Either<ReadyUpgrade<StreamProtocol>, DeniedUpgrade>;
+type Upgrade = Either<ReadyUpgrade<StreamProtocol>, DeniedUpgrade>;
 
-#[derive(Default)]
 pub(in crate::node) struct HomeLabel {
-    label: Option<StreamProtocol>,
-    local_connections: HashMap<ConnectionId, PeerId>,
-    pending_events: VecDeque<ToSwarm<Infallible, StreamProtocol>>,
+    gate: Gate,
+    /// The peer of each connection, and its address unless it was dialed by name.
+    connections: HashMap<ConnectionId, (PeerId, Option<IpAddr>)>,
+    pending_events: VecDeque<ToSwarm<Infallible, Option<StreamProtocol>>>,
 }
 
 impl HomeLabel {
-    pub(in crate::node) fn set_home(&mut self, home: Home) {
-        let label = StreamProtocol::try_from_owned(format!("{PREFIX}{home}")).expect("the prefix starts with a slash");
-        for (&id, &peer_id) in &self.local_connections {
-            let handler = NotifyHandler::One(id);
-            self.pending_events.push_back(ToSwarm::NotifyHandler { peer_id, handler, event: label.clone() });
-        }
-        self.label = Some(label);
+    pub(in crate::node) fn new(gate: Gate) -> Self {
+        Self { gate, connections: HashMap::new(), pending_events: VecDeque::new() }
     }
 
-    /// Removes the label from the protocols of a peer, and returns its home.
-    pub(in crate::node) fn take_home(protocols: &mut Vec<StreamProtocol>) -> Option<Home> {
-        let index = protocols.iter().position(|protocol| protocol.as_ref().starts_with(PREFIX))?;
-        Home::parse(protocols.remove(index).as_ref().strip_prefix(PREFIX)?)
+    /// Gives every connection its present label.
+    pub(in crate::node) fn update(&mut self) {
+        for (&id, &(peer_id, ip)) in &self.connections {
+            let event = self.protocol_for(&peer_id, ip);
+            self.pending_events.push_back(ToSwarm::NotifyHandler { peer_id, handler: NotifyHandler::One(id), event });
+        }
+    }
+
+    /// Removes the label from the protocols of a peer, and returns it.
+    pub(in crate::node) fn take(protocols: &mut Vec<StreamProtocol>) -> Label {
+        let index = protocols.iter().position(|protocol| protocol.as_ref().starts_with(PREFIX));
+        index.map_or_default(|index| Label::parse(&protocols.remove(index).as_ref()[PREFIX.len()..]))
     }
 
     fn new_handler(&mut self, id: ConnectionId, peer: PeerId, address: &Multiaddr) -> Handler {
-        // A name such as `localhost` is not resolved here.
-        if !transport::is_on_this_machine(address) && !transport::is_localhost(address) {
-            return Handler(None);
-        }
-        self.local_connections.insert(id, peer);
-        Handler(self.label.clone())
+        let localhost = transport::is_localhost(address).then_some(Ipv4Addr::LOCALHOST.into());
+        let ip = transport::canonical_ip(address).or(localhost);
+        self.connections.insert(id, (peer, ip));
+        Handler(self.protocol_for(&peer, ip))
+    }
+
+    fn protocol_for(&self, peer: &PeerId, ip: Option<IpAddr>) -> Option<StreamProtocol> {
+        let label = self.gate.lock().label_for(peer, ip);
+        StreamProtocol::try_from_owned(format!("{PREFIX}{label}")).ok().filter(|_| !label.is_empty())
     }
 }
 
@@ -87,7 +97,7 @@ impl NetworkBehaviour for HomeLabel {
 
     fn on_swarm_event(&mut self, event: FromSwarm<'_>) {
         if let FromSwarm::ConnectionClosed(closed) = event {
-            self.local_connections.remove(&closed.connection_id);
+            self.connections.remove(&closed.connection_id);
         }
     }
 
@@ -95,7 +105,7 @@ impl NetworkBehaviour for HomeLabel {
         match event {}
     }
 
-    fn poll(&mut self, _: &mut Context<'_>) -> Poll<ToSwarm<Infallible, StreamProtocol>> {
+    fn poll(&mut self, _: &mut Context<'_>) -> Poll<ToSwarm<Infallible, Option<StreamProtocol>>> {
         self.pending_events.pop_front().map_or(Poll::Pending, Poll::Ready)
     }
 }
@@ -103,14 +113,14 @@ impl NetworkBehaviour for HomeLabel {
 pub(in crate::node) struct Handler(Option<StreamProtocol>);
 
 impl ConnectionHandler for Handler {
-    type FromBehaviour = StreamProtocol;
+    type FromBehaviour = Option<StreamProtocol>;
     type ToBehaviour = Infallible;
-    type InboundProtocol = Label;
+    type InboundProtocol = Upgrade;
     type OutboundProtocol = DeniedUpgrade;
     type InboundOpenInfo = ();
     type OutboundOpenInfo = ();
 
-    fn listen_protocol(&self) -> SubstreamProtocol<Label, ()> {
+    fn listen_protocol(&self) -> SubstreamProtocol<Upgrade, ()> {
         let label = self.0.clone().map(ReadyUpgrade::new);
         SubstreamProtocol::new(label.map_or(Either::Right(DeniedUpgrade), Either::Left), ())
     }
@@ -119,9 +129,9 @@ impl ConnectionHandler for Handler {
         Poll::Pending
     }
 
-    fn on_behaviour_event(&mut self, label: StreamProtocol) {
-        self.0 = Some(label);
+    fn on_behaviour_event(&mut self, label: Option<StreamProtocol>) {
+        self.0 = label;
     }
 
-    fn on_connection_event(&mut self, _: ConnectionEvent<'_, Label, DeniedUpgrade>) {}
+    fn on_connection_event(&mut self, _: ConnectionEvent<'_, Upgrade, DeniedUpgrade>) {}
 }

@@ -1,79 +1,40 @@
-//! The rule that keeps a node within this machine and one local network, its home. It does no I/O.
+//! The rule that keeps a node within this machine and a few local networks, its homes. It does no I/O.
+//!
+//! A node that has no home admits the machines on all of its links. From then on, it admits strangers only at home, and
+//! the peers that it knows on any link. A link becomes a home in these ways:
+//!
+//! | The node | A peer on that link |
+//! |---|---|
+//! | has no home | uses the DHT, and is not away from its own homes |
+//! | has dialed the peer | is a server that the node did not know |
+//! | shares a home with the peer | counts the link as home |
+//! | was at home there until the router changed | is known, and has kept its address |
 
-use std::{fmt, net::IpAddr};
+mod link;
+#[cfg(test)]
+mod tests;
 
+use std::{
+    collections::{HashMap, HashSet},
+    mem,
+    net::IpAddr,
+    time::{Duration, Instant},
+};
+
+use hashlink::LinkedHashMap;
 use netdev::ipnet::IpNet;
 
-use crate::node::host::links::Link;
+use super::network::{Home, Label, LabeledHome, MAX_HOMES, SavedHomes};
+use crate::{
+    dht::{Failure, PeerId},
+    node::host::links::{Link, Reading},
+};
+use link::PresentLink;
 
-/// What a node remembers of a link, in order to recognize it.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub struct Home {
-    /// This machine's last address there, with the length of its subnet.
-    address: IpNet,
-    /// A subnet alone is not enough, because offices and cafés share 192.168.1.0/24.
-    gateway: Option<u32>,
-}
-
-impl Home {
-    pub(super) fn at(link: &Link) -> Self {
-        Self { address: link.addresses[0], gateway: link.gateway }
-    }
-
-    /// Reads the text that `Display` writes. Data directories and the other nodes of this machine have that text.
-    pub(in crate::node) fn parse(text: &str) -> Option<Self> {
-        match text.split_once('@') {
-            Some((address, gateway)) => {
-                Some(Self { address: address.parse().ok()?, gateway: Some(u32::from_str_radix(gateway, 16).ok()?) })
-            }
-            None => Some(Self { address: text.parse().ok()?, gateway: None }),
-        }
-    }
-
-    pub(in crate::node) fn subnet(self) -> IpNet {
-        self.address.trunc()
-    }
-
-    /// Returns whether the two are known to be different networks.
-    pub(in crate::node) fn contradicts(self, other: Self) -> bool {
-        self.subnet() != other.subnet() || self.gateway.zip(other.gateway).is_some_and(|(own, other)| own != other)
-    }
-
-    /// Returns this home with the present address and gateway, if it is one of `links`.
-    pub(super) fn update(self, links: &[Link]) -> Self {
-        let Some(link) = links.iter().find(|link| self.recognize(link) == Verdict::Admitted) else { return self };
-        Self { address: self.address_on(link).unwrap_or(self.address), gateway: link.gateway.or(self.gateway) }
-    }
-
-    fn address_on(self, link: &Link) -> Option<IpNet> {
-        link.addresses.iter().copied().find(|address| address.trunc() == self.subnet())
-    }
-
-    fn recognize(self, link: &Link) -> Verdict {
-        if self.address_on(link).is_none() {
-            return Verdict::Away;
-        }
-        let has_same_address = link.addresses.contains(&self.address);
-        let is_home = match (self.gateway, link.gateway) {
-            (Some(remembered), Some(present)) => remembered == present,
-            (None, _) if has_same_address => true,
-            (_, None) if link.is_settling => return Verdict::Wait,
-            // The link has no gateway, or this system does not tell MAC addresses.
-            (None, None) => true,
-            _ => has_same_address,
-        };
-        if is_home { Verdict::Admitted } else { Verdict::Away }
-    }
-}
-
-impl fmt::Display for Home {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self.gateway {
-            Some(gateway) => write!(f, "{}@{gateway:08x}", self.address),
-            None => self.address.fmt(f),
-        }
-    }
-}
+/// For this long, only the link with the best route may become the first home. Otherwise, chance would decide.
+const HEAD_START: Duration = Duration::from_secs(1);
+/// Every script has a new ID, so the peers that were heard least recently are forgotten.
+const MAX_KNOWN_PEERS: usize = 4_096;
 
 /// Whether a node may talk to a peer. The order is from best to worst.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
@@ -81,148 +42,492 @@ pub(in crate::node) enum Verdict {
     Admitted,
     /// The answer is known within two seconds.
     Wait,
-    /// The peer is nearby, but not in this node's home.
+    /// The peer is nearby, but not in one of this node's homes.
     Away,
+    /// The peer is on a link that has no carrier. The system may report a new one a second late.
+    LinkDown,
     /// The peer is on none of this machine's links.
     Outside,
 }
 
+/// What a connected peer has shown itself to be. Each role includes those before it.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
+pub(in crate::node) enum Role {
+    /// It has responded, but may have nothing to do with the DHT.
+    Bystander,
+    Client,
+    Server,
+}
+
+/// A network that has become a home beside others.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(super) enum Location {
+pub(in crate::node) struct AddedHome {
+    pub(in crate::node) subnet: IpNet,
+    /// The home that has made room for it.
+    pub(in crate::node) replaced: Option<IpNet>,
+}
+
+/// What has happened since the node last asked.
+#[derive(Default)]
+pub(in crate::node) struct News {
+    /// Whether the links or the homes are different, and with them perhaps a verdict.
+    pub(in crate::node) has_changed: bool,
+    /// Whether a peer has changed its label, perhaps because of a new router that this node has not noticed yet.
+    pub(in crate::node) needs_reading: bool,
+    pub(in crate::node) added: Vec<AddedHome>,
+    /// A caller that was refused as [`Verdict::Outside`].
+    pub(in crate::node) outsider: Option<IpAddr>,
+    /// The subnet of a link on which strangers are refused as [`Verdict::Away`].
+    pub(in crate::node) foreign_subnet: Option<IpNet>,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+enum Location {
     ThisMachine,
+    /// A container or virtual machine, which sees none of this machine's links.
+    Container,
     At(IpAddr),
 }
 
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(super) enum Standing {
-    /// The node knows the peer from its home, or the user has dialed it.
-    Known,
-    Stranger,
+/// A connected peer.
+struct Contact {
+    location: Location,
+    role: Role,
+    heard_at: Option<Instant>,
+    /// This is `None` until the peer has identified itself.
+    label: Option<Label>,
 }
 
-/// All that the rule depends on, apart from the peer.
-#[derive(Clone, Copy)]
-pub(super) struct Situation<'a> {
-    pub(super) links: &'a [Link],
-    pub(super) home: Option<Home>,
-    /// Whether only the link with the best route may become the home yet. Otherwise, a container would win by chance.
-    pub(super) is_head_start: bool,
+/// A node's homes, and all that decides whom it admits.
+#[derive(Default)]
+pub(in crate::node) struct Homes {
+    saved: SavedHomes,
+    has_saved_values: bool,
+    links: Vec<PresentLink>,
+    /// The last reading, without its links.
+    reading: Reading,
+    /// When another machine first called or was dialed, since the addresses of this one have changed.
+    first_call_at: Option<Instant>,
+    /// Whether another machine has been refused as [`Verdict::Away`] since then.
+    has_refused_stranger: bool,
+    /// The peers that have been admitted, and the address that each last had in a home.
+    known: LinkedHashMap<PeerId, Option<IpAddr>>,
+    /// The strangers that the user has dialed, until they turn out to be servers.
+    invited: HashSet<PeerId>,
+    contacts: HashMap<PeerId, Contact>,
+    news: News,
 }
 
-impl Situation<'_> {
-    pub(super) fn judge(self, location: Location, standing: Standing) -> Verdict {
-        let Location::At(ip) = location else {
-            // A new node on this machine may already be talking to the network that the machine is in.
-            if standing == Standing::Known || self.home.is_none() {
-                return Verdict::Admitted;
-            }
-            return self.links.iter().map(|link| self.judge_link(link)).min().unwrap_or(Verdict::Admitted);
+impl Homes {
+    pub(in crate::node) fn new(saved: SavedHomes) -> Self {
+        Self { saved, ..Self::default() }
+    }
+
+    pub(in crate::node) fn saved(&self) -> &SavedHomes {
+        &self.saved
+    }
+
+    pub(in crate::node) fn has_home(&self) -> bool {
+        !self.saved.homes.is_empty()
+    }
+
+    pub(in crate::node) fn knows(&self, peer: &PeerId) -> bool {
+        self.known.contains_key(peer)
+    }
+
+    pub(in crate::node) fn take_news(&mut self) -> News {
+        mem::take(&mut self.news)
+    }
+
+    /// Takes the homes that have been added out of the news, for the result of a `dial`.
+    pub(in crate::node) fn take_added(&mut self) -> Vec<AddedHome> {
+        mem::take(&mut self.news.added)
+    }
+
+    /// Returns whether a router may yet respond, so that the links should be read again soon.
+    pub(super) fn is_settling(&self) -> bool {
+        self.links.iter().any(|link| link.is_settling)
+    }
+
+    pub(super) fn links(&self) -> Vec<Link> {
+        self.links.iter().map(|link| link.link.clone()).collect()
+    }
+
+    /// Returns the best verdict of any link. A machine that has no link is not away.
+    pub(in crate::node) fn judge_whereabouts(&self) -> Verdict {
+        self.links.iter().map(|link| self.judge_link(link)).min().unwrap_or(Verdict::Admitted)
+    }
+
+    /// Judges a peer that the node has neither met nor dialed, apart from the head start.
+    pub(in crate::node) fn judge_stranger(&self, ip: IpAddr) -> Verdict {
+        let location = self.locate(ip);
+        match location {
+            // A new node on this machine may already be talking to the machine that was refused.
+            Location::ThisMachine if self.has_refused_stranger => self.judge_whereabouts(),
+            Location::ThisMachine | Location::Container => Verdict::Admitted,
+            Location::At(_) => match self.links_to(location).map(|link| self.judge_link(link)).min() {
+                Some(verdict) => verdict,
+                None if self.reading.down.iter().any(|subnet| subnet.contains(&ip)) => Verdict::LinkDown,
+                None => Verdict::Outside,
+            },
+        }
+    }
+
+    /// Judges a peer, apart from the head start.
+    pub(in crate::node) fn judge(&self, peer: &PeerId, ip: IpAddr) -> Verdict {
+        match self.judge_stranger(ip) {
+            Verdict::Wait | Verdict::Away if self.knows(peer) => Verdict::Admitted,
+            Verdict::Away if self.invited.contains(peer) => Verdict::Admitted,
+            verdict => verdict,
+        }
+    }
+
+    /// Judges a new connection.
+    pub(super) fn admit(&mut self, peer: &PeerId, ip: IpAddr, now: Instant) -> Verdict {
+        let location = self.locate(ip);
+        let verdict = self.judge(peer, ip);
+        let Some((route, subnet)) = self.best_link_to(location).map(|link| (link.route, link.subnet())) else {
+            return verdict;
         };
-        let links = self.links.iter().filter(|link| link.contains(ip));
-        match links.map(|link| self.judge_link(link)).min() {
-            None => Verdict::Outside,
-            Some(_) if standing == Standing::Known => Verdict::Admitted,
-            Some(verdict) => verdict,
+        if verdict == Verdict::Away {
+            self.has_refused_stranger = true;
+            self.news.foreign_subnet = Some(subnet);
+        }
+        if location == Location::ThisMachine || self.has_home() || self.invited.contains(peer) {
+            return verdict;
+        }
+        let is_head_start = now < *self.first_call_at.get_or_insert(now) + HEAD_START;
+        let has_better_link = self.links.iter().any(|other| other.link.route > route);
+        if is_head_start && has_better_link { Verdict::Wait } else { verdict }
+    }
+
+    /// Returns why the node must part with a connected peer, if it must.
+    pub(in crate::node) fn find_refusal(&self, peer: &PeerId) -> Option<Failure> {
+        let contact = self.contacts.get(peer)?;
+        let has_other_homes = contact.label.as_ref().is_some_and(|label| self.is_other_group(label));
+        match contact.location {
+            Location::ThisMachine => has_other_homes.then_some(Failure::PeerAway),
+            Location::Container => None,
+            // A connection whose link is gone ends like any other that breaks.
+            Location::At(ip) => {
+                let is_welcome = self.invited.contains(peer) || (self.knows(peer) && !has_other_homes);
+                (!is_welcome && self.judge_stranger(ip) == Verdict::Away).then_some(Failure::Away)
+            }
         }
     }
 
-    fn judge_link(self, link: &Link) -> Verdict {
-        match self.home {
-            Some(home) => home.recognize(link),
-            None if self.is_head_start && self.links.iter().any(|other| other.route > link.route) => Verdict::Wait,
-            None => Verdict::Admitted,
+    /// Returns the subnet of a connected peer on another machine, unless that is a home.
+    pub(in crate::node) fn foreign_subnet_of(&self, peer: &PeerId) -> Option<IpNet> {
+        let location = self.contacts.get(peer)?.location;
+        let Location::At(ip) = location else { return None };
+        self.best_link_to(location).map(Link::subnet).filter(|_| self.judge_stranger(ip) == Verdict::Away)
+    }
+
+    /// Returns what a peer is told. `ip` is `None` if it has a name that may lead anywhere.
+    pub(in crate::node) fn label_for(&self, peer: &PeerId, ip: Option<IpAddr>) -> Label {
+        let homes = self.saved.homes.iter().copied();
+        let location = ip.map(|ip| self.locate(ip));
+        Label(match location {
+            Some(Location::ThisMachine) => homes.map(|home| LabeledHome { home, is_present: false }).collect(),
+            Some(Location::Container) => Vec::new(),
+            Some(Location::At(_)) | None => {
+                // A dialed peer must not take this node for away, because its link is about to become a home.
+                let dialed = location.filter(|_| self.invited.contains(peer));
+                let dialed = dialed.and_then(|location| self.best_link_to(location)).map(Home::at);
+                let is_present = |home| self.links.iter().any(|link| link.is(home));
+                let entries = homes.map(|home| (home, is_present(home))).chain(dialed.map(|home| (home, true)));
+                entries.map(|(home, is_present)| LabeledHome { home: home.blur(), is_present }).collect()
+            }
+        })
+    }
+
+    pub(super) fn on_reading(&mut self, mut reading: Reading, now: Instant) {
+        let follow = |link| PresentLink::follow(link, &self.links, &self.saved.homes, now);
+        let links: Vec<PresentLink> = reading.links.drain(..).map(follow).collect();
+        let summarize = |link: &PresentLink| (link.link.clone(), link.is_settling);
+        let has_changed = reading != self.reading || links.iter().map(summarize).ne(self.links.iter().map(summarize));
+        self.links = links;
+        self.reading = reading;
+        self.news.has_changed |= has_changed;
+        self.review();
+    }
+
+    /// Forgets what held only for the network that this machine may have left. `has_broken` selects the addresses that
+    /// it has been without, however briefly.
+    pub(in crate::node) fn on_interruption(&mut self, has_broken: impl Fn(IpAddr) -> bool) {
+        self.links.retain(|link| !has_broken(link.link.addresses[0].addr()));
+        self.invited.clear();
+        self.first_call_at = None;
+        self.has_refused_stranger = false;
+    }
+
+    /// Takes the peers of a data directory's last run, with their addresses on other machines.
+    pub(in crate::node) fn restore(&mut self, peers: &[(PeerId, Vec<IpAddr>)], has_values: bool) {
+        if has_values && self.saved == SavedHomes::default() {
+            for guess in peers.iter().flat_map(|(_, ips)| ips).copied().map(Home::guess) {
+                if self.saved.homes.len() < MAX_HOMES && !self.saved.homes.contains(&guess) {
+                    self.saved.homes.push(guess);
+                }
+            }
         }
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use Standing::{Known, Stranger};
-    use Verdict::{Admitted, Away, Outside, Wait};
-
-    use super::*;
-    use crate::node::host::links::Route;
-
-    const OFFICE: &str = "192.168.1.10/24@a";
-    const SWITCH: &str = "192.168.1.10/24";
-    const NEIGHBOR: &str = "192.168.1.11";
-    const HERE: &str = "this machine";
-
-    fn home(text: &str) -> Home {
-        Home::parse(text).expect("the text is a home")
-    }
-
-    /// Builds a link from the text of a home. A final `?` means that its gateway may yet respond.
-    fn link(text: &str) -> Link {
-        let Home { address, gateway } = home(text.trim_end_matches('?'));
-        let route = if gateway.is_some() { Route::Default } else { Route::None };
-        Link { addresses: vec![address], gateway, route, is_settling: text.ends_with('?') }
-    }
-
-    fn judge(situation: Situation<'_>, peer: &str, standing: Standing) -> Verdict {
-        situation.judge(peer.parse().map_or(Location::ThisMachine, Location::At), standing)
-    }
-
-    #[test]
-    fn node_talks_only_to_this_machine_and_its_home() {
-        let docker = "172.17.0.1/16";
-        let cafe = "192.168.1.10/24@b";
-        let hotspot = "172.20.10.2/28@c";
-        for (case, remembered, links, peer, standing, expected) in [
-            ("no home yet", None, &[OFFICE][..], NEIGHBOR, Stranger, Admitted),
-            ("beyond the router", None, &[OFFICE], "192.168.2.11", Stranger, Outside),
-            ("known, but beyond the router", Some(OFFICE), &[OFFICE], "5.1.0.2", Known, Outside),
-            ("at home", Some(OFFICE), &[OFFICE, docker], NEIGHBOR, Stranger, Admitted),
-            ("a second link", Some(OFFICE), &[OFFICE, docker], "172.17.0.2", Stranger, Away),
-            ("a new address", Some(OFFICE), &["192.168.1.77/24@a"], NEIGHBOR, Stranger, Admitted),
-            ("same addresses elsewhere", Some(OFFICE), &[cafe], NEIGHBOR, Stranger, Away),
-            ("a group that has moved", Some(OFFICE), &[hotspot], "172.20.10.3", Known, Admitted),
-            ("a gateway that may respond", Some(OFFICE), &["192.168.1.10/24?"], NEIGHBOR, Stranger, Wait),
-            ("a silent gateway", Some(OFFICE), &[SWITCH], NEIGHBOR, Stranger, Admitted),
-            ("that, and a new address", Some(OFFICE), &["192.168.1.77/24"], NEIGHBOR, Stranger, Away),
-            ("never a gateway", Some(SWITCH), &["192.168.1.10/24?"], NEIGHBOR, Stranger, Admitted),
-            ("that, and a new address", Some(SWITCH), &["192.168.1.77/24"], NEIGHBOR, Stranger, Admitted),
-            ("that, just now", Some(SWITCH), &["192.168.1.77/24?"], NEIGHBOR, Stranger, Wait),
-            ("a gateway that has come up", Some(SWITCH), &[OFFICE], NEIGHBOR, Stranger, Admitted),
-            ("a gateway and a new address", Some(SWITCH), &["192.168.1.77/24@b"], NEIGHBOR, Stranger, Away),
-            ("cable and Wi-Fi", Some(OFFICE), &["192.168.1.9/24", OFFICE], NEIGHBOR, Stranger, Admitted),
-            ("IPv6", Some("fd00::2/64"), &["fd00::2/64"], "fd00::3", Stranger, Admitted),
-            ("another IPv6 subnet", Some("fd00::2/64"), &["fd00::2/64"], "fd01::3", Stranger, Outside),
-            ("a terminal at home", Some(OFFICE), &[docker, OFFICE], HERE, Stranger, Admitted),
-            ("a terminal while offline", Some(OFFICE), &[], HERE, Stranger, Admitted),
-            ("a new terminal elsewhere", Some(OFFICE), &[cafe], HERE, Stranger, Away),
-            ("a known terminal elsewhere", Some(OFFICE), &[cafe], HERE, Known, Admitted),
-        ] {
-            let links: Vec<Link> = links.iter().map(|text| link(text)).collect();
-            let situation = Situation { links: &links, home: remembered.map(home), is_head_start: false };
-            assert_eq!(judge(situation, peer, standing), expected, "{case}");
+        // Without a home, the saved peers may be those of several networks.
+        if self.has_home() {
+            for (peer, _) in peers {
+                self.remember(*peer, None);
+            }
         }
     }
 
-    #[test]
-    fn link_with_the_best_route_has_a_head_start() {
-        let links = [link("172.17.0.1/16"), link(OFFICE)];
-        for (links, is_head_start, peer, expected) in [
-            (&links[..], true, NEIGHBOR, Admitted),
-            (&links, true, HERE, Admitted),
-            (&links, true, "172.17.0.2", Wait),
-            (&links, false, "172.17.0.2", Admitted),
-            (&links[..1], true, "172.17.0.2", Admitted),
-        ] {
-            let situation = Situation { links, home: None, is_head_start };
-            assert_eq!(judge(situation, peer, Stranger), expected, "{peer} among {links:?}");
+    /// Ties a data directory that has no home to the present network.
+    pub(in crate::node) fn on_value_saved(&mut self) {
+        if !mem::replace(&mut self.has_saved_values, true) {
+            self.review();
         }
     }
 
-    #[test]
-    fn home_follows_only_its_own_link() {
-        for (remembered, present, expected) in [
-            (OFFICE, "192.168.1.77/24@a", "192.168.1.77/24@0000000a"),
-            (OFFICE, "192.168.1.77/24@b", "192.168.1.10/24@0000000a"),
-            (OFFICE, SWITCH, "192.168.1.10/24@0000000a"),
-            (SWITCH, OFFICE, "192.168.1.10/24@0000000a"),
-        ] {
-            assert_eq!(home(remembered).update(&[link(present)]).to_string(), expected, "{remembered} at {present}");
+    pub(in crate::node) fn on_outsider_refused(&mut self, ip: IpAddr) {
+        self.news.outsider = Some(ip);
+    }
+
+    /// Admits a peer that the user has dialed, on any link.
+    pub(in crate::node) fn invite(&mut self, peer: PeerId) {
+        if !self.knows(&peer) {
+            self.invited.insert(peer);
+        }
+    }
+
+    /// Returns why the node must part with a new peer, if the first home was decided during its handshake.
+    pub(in crate::node) fn on_connected(&mut self, peer: PeerId, ip: IpAddr) -> Option<Failure> {
+        let location = self.locate(ip);
+        let new = Contact { location, role: Role::Bystander, heard_at: None, label: None };
+        self.contacts.entry(peer).or_insert(new).location = location;
+        self.find_refusal(&peer)
+    }
+
+    /// Handles any message from a connected peer.
+    pub(in crate::node) fn on_heard(&mut self, peer: PeerId, role: Role, now: Instant) {
+        let Some(contact) = self.contacts.get_mut(&peer) else { return };
+        contact.role = contact.role.max(role);
+        contact.heard_at = Some(now);
+        self.update_contact(peer);
+    }
+
+    /// Handles a peer's identify message. Returns why the node must part with the peer, if it must.
+    pub(in crate::node) fn on_identified(&mut self, peer: PeerId, label: Label, now: Instant) -> Option<Failure> {
+        let contact = self.contacts.get_mut(&peer)?;
+        self.news.needs_reading |= contact.label.as_ref().is_some_and(|earlier| *earlier != label);
+        contact.label = Some(label);
+        self.on_heard(peer, Role::Bystander, now);
+        self.find_refusal(&peer)
+    }
+
+    /// Handles a peer that has no identify, or has not responded to it.
+    pub(in crate::node) fn on_unidentified(&mut self, peer: PeerId) {
+        let Some(contact) = self.contacts.get_mut(&peer) else { return };
+        contact.label.get_or_insert_default();
+        self.update_contact(peer);
+    }
+
+    pub(in crate::node) fn on_disconnected(&mut self, peer: PeerId) {
+        // A brief script may be gone before it has identified itself, but its values belong to its link too.
+        self.on_unidentified(peer);
+        self.contacts.remove(&peer);
+    }
+
+    fn update_contact(&mut self, peer: PeerId) {
+        if self.agree_with(peer) {
+            self.review();
+        }
+    }
+
+    fn locate(&self, ip: IpAddr) -> Location {
+        let is_on_bridge = self.reading.bridges.iter().any(|subnet| subnet.contains(&ip));
+        if ip.is_loopback() || self.reading.own.contains(&ip) {
+            Location::ThisMachine
+        } else if is_on_bridge && self.links_to(Location::At(ip)).next().is_none() {
+            Location::Container
+        } else {
+            Location::At(ip)
+        }
+    }
+
+    /// Returns the links that this node has in common with a peer.
+    fn links_to(&self, location: Location) -> impl Iterator<Item = &PresentLink> {
+        self.links.iter().filter(move |link| match location {
+            Location::ThisMachine => true,
+            Location::Container => false,
+            Location::At(ip) => link.link.contains(ip),
+        })
+    }
+
+    fn best_link_to(&self, location: Location) -> Option<&Link> {
+        self.links_to(location).map(|link| &link.link).max_by_key(|link| link.route)
+    }
+
+    fn judge_link(&self, link: &PresentLink) -> Verdict {
+        // It is not known yet whether a data directory without a home has been taken elsewhere.
+        if self.saved.place.is_some_and(|place| self.judge_presence(place) == Verdict::Wait) {
+            return Verdict::Wait;
+        }
+        self.saved.homes.iter().map(|home| link.judge(*home)).min().unwrap_or(Verdict::Admitted)
+    }
+
+    fn judge_presence(&self, home: Home) -> Verdict {
+        self.links.iter().map(|link| link.judge(home)).min().unwrap_or(Verdict::Away)
+    }
+
+    fn shares_home(&self, label: &Label) -> bool {
+        label.homes().any(|theirs| self.saved.homes.iter().any(|own| own.may_equal(theirs)))
+    }
+
+    fn is_other_group(&self, label: &Label) -> bool {
+        self.has_home() && !label.is_empty() && !self.shares_home(label)
+    }
+
+    /// Draws all conclusions from a change of the links or the homes.
+    fn review(&mut self) {
+        let before = self.saved.clone();
+        self.update_homes();
+        self.update_place();
+        let peers: Vec<PeerId> = self.contacts.keys().copied().collect();
+        for peer in peers {
+            self.agree_with(peer);
+        }
+        if self.judge_whereabouts() == Verdict::Away {
+            self.news.foreign_subnet = self.best_link_to(Location::ThisMachine).map(Link::subnet);
+        }
+        self.news.has_changed |= self.saved != before;
+    }
+
+    /// Brings the homes that are present up to date, and moves them to the end of the list.
+    fn update_homes(&mut self) {
+        let mut absent: Vec<Home> = Vec::new();
+        let mut present: Vec<Home> = Vec::new();
+        for home in mem::take(&mut self.saved.homes) {
+            let is_bridge = home.digest().is_none() && self.reading.bridges.iter().any(|own| home.is_in_subnet(*own));
+            let links = self.links.iter().filter(|link| link.judge(home) == Verdict::Admitted);
+            match links.map(|link| home.update(&link.link)).next() {
+                Some(home) if !present.contains(&home) => present.push(home),
+                None if !is_bridge => absent.push(home),
+                Some(_) | None => {}
+            }
+        }
+        absent.retain(|home| !home.is_guess() || present.is_empty());
+        self.saved.homes = [absent, present].concat();
+    }
+
+    fn update_place(&mut self) {
+        if let Some(place) = self.saved.place
+            && self.judge_presence(place) == Verdict::Away
+        {
+            return self.set_first_homes(vec![place]);
+        }
+        if self.has_home() || !self.has_saved_values {
+            return;
+        }
+        // A link without a router may be the adapter of a virtual machine, which is present everywhere.
+        let is_kept = |place: &Home| place.digest().is_some() || self.judge_presence(*place) == Verdict::Wait;
+        let best = self.best_link_to(Location::ThisMachine).map(Home::at);
+        self.saved.place = self.saved.place.filter(is_kept).or(best);
+    }
+
+    /// Applies the table at the top to a connected peer. Returns whether the homes have changed.
+    fn agree_with(&mut self, peer: PeerId) -> bool {
+        let Some(Contact { location, role, label: Some(label), .. }) = self.contacts.get(&peer) else { return false };
+        let location = *location;
+        let role = *role;
+        let has_changed = if self.has_home() {
+            let new_homes: Vec<Home> = self.find_new_homes(&peer);
+            for home in &new_homes {
+                self.add_home(*home);
+            }
+            !new_homes.is_empty()
+        } else if let Some(homes) = self.find_first_homes(location, role, label) {
+            self.set_first_homes(homes);
+            self.remember(peer, None);
+            true
+        } else {
+            false
+        };
+
+        if self.find_refusal(&peer).is_some() {
+            self.known.remove(&peer);
+        } else if role > Role::Bystander {
+            self.on_member(peer, location, role);
+        }
+        has_changed
+    }
+
+    fn on_member(&mut self, peer: PeerId, location: Location, role: Role) {
+        let ip = match location {
+            Location::At(ip) => Some(ip),
+            Location::ThisMachine | Location::Container => None,
+        };
+        let verdict = ip.map_or(Verdict::Admitted, |ip| self.judge_stranger(ip));
+        if verdict == Verdict::Admitted {
+            if role == Role::Server {
+                self.invited.remove(&peer);
+            }
+            self.remember(peer, ip);
+        } else {
+            // A peer that is heard stays known.
+            self.known.to_back(&peer);
+        }
+    }
+
+    fn find_first_homes(&self, location: Location, role: Role, label: &Label) -> Option<Vec<Home>> {
+        let link = self.best_link_to(location).filter(|_| location != Location::ThisMachine);
+        let is_at_home = |link: &Link| label.present_homes().any(|home| home.is_in_subnet(link.addresses[0]));
+        if location == Location::Container {
+            None
+        } else if label.is_empty() || link.is_some_and(is_at_home) {
+            link.filter(|_| role > Role::Bystander).map(|link| vec![Home::at(link)])
+        } else {
+            // The peer's values would otherwise travel on through this node. Its own stay where they were saved.
+            let place = self.saved.place.filter(|place| !label.homes().any(|home| home.may_equal(*place)));
+            Some(place.map_or_else(|| label.homes().take(MAX_HOMES).collect(), |place| vec![place]))
+        }
+    }
+
+    fn find_new_homes(&self, peer: &PeerId) -> Vec<Home> {
+        let Some(Contact { location, role, heard_at, label: Some(label) }) = self.contacts.get(peer) else {
+            return Vec::new();
+        };
+        let is_new_home = |link: &&PresentLink| match *location {
+            Location::ThisMachine => {
+                self.shares_home(label) && label.homes().any(|home| link.judge(home) == Verdict::Admitted)
+            }
+            Location::Container => false,
+            Location::At(ip) => {
+                let was_dialed = *role == Role::Server && self.invited.contains(peer);
+                let is_claimed = label.present_homes().any(|home| home.may_equal(Home::at(&link.link)));
+                let has_stayed = link.was_home && self.known.get(peer) == Some(&Some(ip));
+                let is_current = !link.is_settling && *heard_at >= Some(link.changed_at);
+                was_dialed || (is_current && (has_stayed || (is_claimed && self.shares_home(label))))
+            }
+        };
+        let foreign = self.links_to(*location).filter(|link| self.judge_link(link) == Verdict::Away);
+        foreign.filter(is_new_home).map(|link| Home::at(&link.link)).collect()
+    }
+
+    fn set_first_homes(&mut self, homes: Vec<Home>) {
+        self.saved = SavedHomes { homes, place: None };
+        self.news.has_changed = true;
+    }
+
+    fn add_home(&mut self, home: Home) {
+        let homes = &mut self.saved.homes;
+        let replaced = (homes.len() >= MAX_HOMES).then(|| homes.remove(0).subnet());
+        homes.push(home);
+        self.news.added.push(AddedHome { subnet: home.subnet(), replaced });
+        self.news.foreign_subnet = None;
+        self.news.has_changed = true;
+    }
+
+    fn remember(&mut self, peer: PeerId, ip: Option<IpAddr>) {
+        self.known.insert(peer, ip);
+        if self.known.len() > MAX_KNOWN_PEERS {
+            self.known.pop_front();
         }
     }
 }

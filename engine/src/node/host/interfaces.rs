@@ -10,6 +10,8 @@ use if_addrs::IfAddr;
 use parking_lot::Mutex;
 use tokio::time::Instant;
 
+use crate::dht::leads_to_other_machines;
+
 /// How long the list of addresses is reused. Reading it takes several system calls, and every dial needs it.
 const CACHE_TTL: Duration = Duration::from_secs(1);
 /// The port for datagrams that no program is meant to read.
@@ -65,8 +67,8 @@ pub(in crate::node) fn has_route_to(remote: IpAddr) -> bool {
 /// Returns whether this machine can reach other machines over IPv6, but not over IPv4.
 pub(in crate::node) fn has_only_ipv6() -> bool {
     let interfaces = if_addrs::get_if_addrs().unwrap_or_default();
-    let mut routable =
-        interfaces.iter().filter(|interface| !interface.is_loopback() && !interface.is_link_local()).peekable();
+    let is_routable = |found: &&if_addrs::Interface| leads_to_other_machines(found.ip()) && !found.is_link_local();
+    let mut routable = interfaces.iter().filter(is_routable).peekable();
     routable.peek().is_some() && routable.all(|interface| interface.ip().is_ipv6())
 }
 

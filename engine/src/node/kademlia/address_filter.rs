@@ -83,7 +83,7 @@ impl AddressFilter {
 
     /// Removes the referrals that the gate refuses. Returns their query if one of them leads to a distant network.
     pub(super) fn confine_referrals(&self, event: &mut FromHandler) -> Option<QueryId> {
-        let gate = self.gate.as_ref()?;
+        let homes = self.gate.as_ref()?.lock();
         let (FromHandler::FindNodeRes { closer_peers, query_id }
         | FromHandler::GetRecordRes { closer_peers, query_id, .. }
         | FromHandler::GetProvidersRes { closer_peers, query_id, .. }) = event
@@ -95,10 +95,10 @@ impl AddressFilter {
         closer_peers.retain_mut(|KadPeer { node_id, multiaddrs, .. }| {
             // A name may lead anywhere, and a peer on the local network also has an IP address.
             let judge = |address: &Multiaddr| {
-                transport::canonical_ip(address).map_or(Verdict::Outside, |ip| gate.judge(node_id, ip))
+                transport::canonical_ip(address).map_or(Verdict::Outside, |ip| homes.judge(node_id, ip))
             };
             let Some(best) = multiaddrs.iter().map(judge).min() else { return true };
-            has_outsider |= best == Verdict::Outside && !gate.knows(node_id);
+            has_outsider |= best == Verdict::Outside && !homes.knows(node_id);
             multiaddrs.retain(|address| judge(address) < Verdict::Away);
             best < Verdict::Away
         });

@@ -4,6 +4,8 @@ use std::net::{IpAddr, Ipv4Addr, UdpSocket};
 
 use if_addrs::IfAddr;
 
+use crate::dht::leads_to_other_machines;
+
 /// Name prefixes of interfaces that can broadcast, but lead only to containers or virtual machines on this host.
 const VIRTUAL_INTERFACE_PREFIXES: [&str; 12] =
     ["docker", "br-", "veth", "virbr", "lxcbr", "lxdbr", "podman", "cni", "vmnet", "vboxnet", "bridge1", "vEthernet"];
@@ -25,6 +27,15 @@ pub fn lan_address() -> Option<IpAddr> {
     choose_address(default_route_ip(), &candidates)
 }
 
+/// Returns this machine's address on the local network of a peer on another machine.
+pub(super) fn address_beside(peer: Ipv4Addr) -> Option<IpAddr> {
+    let is_beside = |interface: &if_addrs::Interface| matches!(&interface.addr, IfAddr::V4(own) if own.ip != peer && own.ip & own.netmask == peer & own.netmask);
+    let interfaces = if_addrs::get_if_addrs().ok()?;
+    let mut candidates = interfaces.into_iter().filter(is_beside).filter_map(to_candidate);
+    let physical = candidates.find(|candidate| candidate.can_broadcast && !is_virtual(&candidate.interface));
+    physical.map(|candidate| candidate.address.into())
+}
+
 /// Returns the source address that this machine uses for packets to other networks, or `None` if it has no route.
 ///
 /// Connecting a UDP socket selects that address without sending anything.
@@ -34,12 +45,12 @@ fn default_route_ip() -> Option<IpAddr> {
 
     let socket = UdpSocket::bind((Ipv4Addr::UNSPECIFIED, 0)).ok()?;
     socket.connect(remote).ok()?;
-    Some(socket.local_addr().ok()?.ip())
+    Some(socket.local_addr().ok()?.ip()).filter(|ip| leads_to_other_machines(*ip))
 }
 
 fn to_candidate(interface: if_addrs::Interface) -> Option<Candidate> {
     let IfAddr::V4(network) = &interface.addr else { return None };
-    if !interface.is_oper_up() || interface.is_loopback() || interface.is_link_local() {
+    if !interface.is_oper_up() || !leads_to_other_machines(interface.ip()) || interface.is_link_local() {
         return None;
     }
     // Some VPN drivers do not set the point-to-point flag, but assign a network with a single address.

@@ -7,15 +7,14 @@ use std::{collections::BTreeMap, net::IpAddr, time::Duration};
 
 use tokio::time::{Instant, Interval};
 
-use crate::node::timing::delaying_interval;
+use crate::{dht::leads_to_other_machines, node::timing::delaying_interval};
 
 const CHECK_INTERVAL: Duration = Duration::from_secs(1);
 /// How long a removed address is remembered. litep2p keeps reporting the first address that it observed, even after
 /// that address has changed.
 const FORMER_ADDRESS_TTL: Duration = Duration::from_mins(10);
 
-/// The addresses of all interfaces that are up, except loopback addresses and IPv6 link-local addresses (which libp2p
-/// cannot dial).
+/// The addresses of all interfaces that are up, as far as they lead to other machines.
 pub(super) struct InterfaceMonitor {
     /// Maps each usable address to the name of its interface.
     up: BTreeMap<IpAddr, String>,
@@ -92,8 +91,7 @@ fn read_usable_addresses() -> Option<BTreeMap<IpAddr, String>> {
 }
 
 fn is_usable(interface: &if_addrs::Interface) -> bool {
-    let is_ipv6_link_local = interface.ip().is_ipv6() && interface.is_link_local();
-    interface.is_oper_up() && !interface.is_loopback() && !is_ipv6_link_local
+    interface.is_oper_up() && leads_to_other_machines(interface.ip())
 }
 
 #[cfg(test)]

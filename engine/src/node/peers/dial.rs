@@ -12,6 +12,7 @@ use tracing::{debug, field, info};
 
 use super::{
     Peers,
+    homes::explain_homes,
     pending_dials::{AwaitedDial, DialWaiter},
 };
 use crate::{
@@ -54,7 +55,8 @@ impl Peers {
                 routing.flush(ctx);
             }
             self.keep_dialed_peer(ctx, peer);
-            return ControlFlow::Break(CommandReply::ok(Message::from("already connected to ") + peer).into());
+            let answer = CommandReply::ok(Message::from("already connected to ") + peer);
+            return ControlFlow::Break(explain_homes(ctx, peer, answer).into());
         }
 
         let address = match target {
@@ -80,7 +82,8 @@ impl Peers {
         let waiter = DialWaiter::Search(peer, reply_tx);
         if ctx.swarm.is_connected(&peer) {
             self.keep_dialed_peer(ctx, peer);
-            waiter.finish(ctx, CommandReply::ok(Message::from("connected to ") + peer));
+            let answer = explain_homes(ctx, peer, CommandReply::ok(Message::from("connected to ") + peer));
+            waiter.finish(ctx, answer);
             return;
         }
 

@@ -5,6 +5,7 @@ use std::time::Duration;
 use libp2p::{PeerId, swarm::ConnectionId};
 use tokio::{sync::oneshot, time::Instant};
 
+use super::homes::explain_homes;
 use crate::{
     event::{CommandId, CommandReply},
     node::{context::Context, routing::Routing},
@@ -69,7 +70,8 @@ impl PendingDials {
     pub(super) fn finish_connected(&mut self, ctx: &mut Context, routing: &mut Routing, peer: PeerId) {
         for dial in self.connected.extract_if(.., |dial| dial.peer == peer) {
             routing.flush(ctx);
-            dial.waiter.finish(ctx, dial.answer);
+            let answer = explain_homes(ctx, peer, dial.answer);
+            dial.waiter.finish(ctx, answer);
         }
     }
 

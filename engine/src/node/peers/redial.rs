@@ -12,7 +12,7 @@
 //! | The peer is up, but soon closes again (as idle)  | After four times the previous delay                 |
 //! | A kept peer closes an idle connection            | Immediately                                         |
 //! | A kept peer closes it because it has too many    | As for a peer that soon closes again                |
-//! | Either side keeps the other out of its LAN       | After a minute, or when the links or home change    |
+//! | Either side keeps the other out of its LAN       | After 15 seconds, or when the links or homes change |
 //! | A peer says goodbye                              | None, unless it is named or a bootstrap peer        |
 //! | A peer is evicted from a small table             | After one second, because the outage may be local   |
 //! | A named peer nearby is down, and no other is up  | At most nine seconds after the last dial began      |
@@ -46,7 +46,7 @@ use crate::{
 
 const MIN_REDIAL_DELAY: Duration = Duration::from_secs(1);
 const MAX_REDIAL_DELAY: Duration = Duration::from_mins(5);
-const REFUSED_REDIAL_DELAY: Duration = Duration::from_mins(1);
+const REFUSED_REDIAL_DELAY: Duration = Duration::from_secs(15);
 /// The longest time from the start of one dial to the next, for a node that waits for its only peer.
 const MAX_LONE_INTERVAL: Duration = Duration::from_secs(9);
 /// A connection that lasted this long was not closed for being idle.
@@ -246,8 +246,12 @@ impl Redials {
     }
 
     /// Schedules the next dial after a connection on which one side has refused the other.
-    pub(super) fn on_refused(&mut self, peer: PeerId, failure: &Failure) {
+    /// A peer that comes to admit this node may be unable to call it. `announced` has its addresses from mDNS.
+    pub(super) fn on_refused(&mut self, peer: PeerId, failure: &Failure, announced: Vec<Multiaddr>) {
         self.forget(peer);
+        if !announced.is_empty() {
+            self.schedule(Target::Announced(peer), REFUSED_REDIAL_DELAY, announced);
+        }
         for redial in self.entries.values_mut().filter(|redial| redial.last_peer == Some(peer)) {
             redial.on_refused(failure);
         }

@@ -26,7 +26,7 @@ impl Peers {
 
     /// Handles the end of the last connection to a peer, which either side has refused.
     pub(super) fn on_parted(&mut self, ctx: &mut Context, routing: &mut Routing, peer: PeerId, failure: &Failure) {
-        self.redials.on_refused(peer, failure);
+        self.redials.on_refused(peer, failure, self.announced_addresses(&peer));
         let addresses = self.addresses(ctx, peer);
         let refusals = &ctx.kademlia().refusals;
         let is_untried = |address| transport::canonical_ip(address).is_some_and(|ip| refusals.get(peer, ip).is_none());
@@ -44,16 +44,17 @@ impl Peers {
         self.pending_dials.fail_connected(ctx, peer, &dial_failure_reply(failure));
     }
 
-    /// Dials the peers that are waiting for their turn, because the gate may judge them differently now.
-    pub(in crate::node) fn redial_refused_peers(&mut self) {
+    /// Dials the peers that are waiting for their turn, because either side may judge differently now.
+    pub(in crate::node) fn redial_refused_peers(&mut self, ctx: &Context) {
+        ctx.kademlia().refusals.clear();
         self.redials.make_all_due();
     }
 
     /// Returns an address of a peer that the gate admits, and prefers TCP, whose addresses have a short form.
     pub(in crate::node) fn nearby_address(&self, ctx: &mut Context, peer: PeerId) -> Option<Multiaddr> {
         let addresses = self.addresses(ctx, peer).into_iter().map(strip_peer_id);
-        let gate = ctx.gate.as_ref()?;
-        let is_admitted = |ip| gate.judge(&peer, ip) == Verdict::Admitted;
+        let homes = ctx.gate.as_ref()?.lock();
+        let is_admitted = |ip| homes.judge(&peer, ip) == Verdict::Admitted;
         let nearby = addresses.filter(|address| transport::canonical_ip(address).is_some_and(is_admitted));
         nearby.min_by_key(|address| address.iter().count())
     }

@@ -11,8 +11,8 @@ use tracing::info;
 use super::Peers;
 use crate::{
     data::cache::SavedPeer,
-    dht::{MAX_K, NodeEvent, PeerId, Via, strip_peer_id},
-    node::{context::Context, log_target, message_size::MAX_REPORTED_ADDRESSES},
+    dht::{MAX_K, Multiaddr, NodeEvent, PeerId, Via, strip_peer_id},
+    node::{context::Context, home::Gate, log_target, message_size::MAX_REPORTED_ADDRESSES},
 };
 
 /// The number of peers that are dialed at startup. Another one is dialed for each that fails.
@@ -40,6 +40,14 @@ impl RememberedPeers {
     pub(super) fn forget(&mut self, peer: PeerId) {
         self.peers.retain(|saved| saved.peer != peer);
         self.untried.retain(|saved| saved.peer != peer);
+    }
+
+    /// Adds a server that may say goodbye before the next save.
+    pub(super) fn on_met(&mut self, peer: PeerId, addresses: &[Multiaddr]) {
+        let addresses = addresses.iter().take(MAX_REPORTED_ADDRESSES).cloned().map(strip_peer_id).collect();
+        self.peers.retain(|saved| saved.peer != peer);
+        self.peers.insert(0, SavedPeer { peer, addresses });
+        self.peers.truncate(MAX_PEERS);
     }
 
     /// Dials another peer if the failed dial was to a remembered one.
@@ -101,9 +109,9 @@ impl Peers {
         });
         let wanted = if is_online { MAX_K } else { MAX_PEERS };
         peers.extend(earlier.take(wanted.saturating_sub(peers.len())).cloned());
-        // The next run admits its saved peers anywhere, so they must be those of its home.
-        if let Some(gate) = ctx.gate.as_ref().filter(|gate| gate.home().is_some()) {
-            peers.retain(|saved| gate.knows(&saved.peer));
+        // The next run admits its saved peers anywhere, so they must be those of its homes.
+        if let Some(homes) = ctx.gate.as_ref().map(Gate::lock).filter(|homes| homes.has_home()) {
+            peers.retain(|saved| homes.knows(&saved.peer));
         }
         peers.truncate(MAX_PEERS);
 

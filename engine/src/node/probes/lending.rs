@@ -68,7 +68,7 @@ impl Loans {
         let Some(connected) = peers.connected().get(&peer) else { return };
         let round_trip = ctx.kademlia().round_trip(&peer);
         let gate = ctx.gate.as_ref().zip(transport::canonical_ip(&connected.address));
-        let is_away = gate.is_some_and(|(gate, ip)| gate.judge_stranger(ip) == Verdict::Away);
+        let is_away = gate.is_some_and(|(gate, ip)| gate.lock().judge_stranger(ip) == Verdict::Away);
         let Some(behaviour) = ctx.swarm.behaviour_mut().lent.as_mut() else { return };
 
         match kind {

@@ -22,8 +22,10 @@ use crate::{
     },
     event::{CopyReport, Event},
     node::{
+        PeerNeed,
         context::Context,
         exchanges::ExchangeId,
+        home::Verdict,
         kademlia::{FinishedQuery, Step},
         store::record_key,
         upkeep::{Doubt, FoundCopy},
@@ -96,7 +98,11 @@ impl Queries {
     /// Takes a query that kad has finished. [`Self::next_checked_query`] returns it when its result is known.
     pub(in crate::node) fn check_query(&mut self, ctx: &mut Context, finished: FinishedQuery) {
         let id = finished.end.id;
-        if ctx.config.needs_peer
+        let needs_peer = match (ctx.config.needs_peer, &ctx.gate) {
+            (PeerNeed::WhileAway, Some(gate)) => gate.lock().judge_whereabouts() == Verdict::Away,
+            (need, _) => need == PeerNeed::Always,
+        };
+        if needs_peer
             && matches!(finished.end.result, Some(kad::QueryResult::GetRecord(_)))
             && self.upkeep.as_ref().is_none_or(|runner| !runner.has_job(id))
             && let Some(query) = self.ids.get(id)

@@ -83,6 +83,7 @@ async fn dial_peer(gate: Gate, peer: PeerId, ip: IpAddr, connecting: Connecting)
     match gate.admit(peer, ip).await {
         Verdict::Admitted => connecting.await,
         Verdict::Wait | Verdict::Away => Err(io::Error::other(Failure::Away)),
+        Verdict::LinkDown => Err(io::Error::other(Failure::Unreachable)),
         Verdict::Outside => Err(outside_error(ip)),
     }
 }
@@ -92,10 +93,12 @@ async fn dial_for_user(gate: Gate, ip: IpAddr, connecting: Connecting) -> io::Re
         return Err(outside_error(ip));
     }
     let (peer, muxer) = connecting.await?;
-    gate.invite(peer);
-    // This brings the links up to date, by which the peer may move the home.
-    gate.admit(peer, ip).await;
-    Ok((peer, muxer))
+    gate.lock().invite(peer);
+    // This brings the links up to date, by which the peer may add a home.
+    match gate.admit_connected(peer, ip).await {
+        Verdict::LinkDown | Verdict::Outside => Err(outside_error(ip)),
+        Verdict::Admitted | Verdict::Wait | Verdict::Away => Ok((peer, muxer)),
+    }
 }
 
 /// While this machine is offline, every address is outside its links, but no option would help.
@@ -106,11 +109,11 @@ fn outside_error(ip: IpAddr) -> io::Error {
 /// Completes the handshake even with an outsider, because that is the only way to tell it why it is refused.
 async fn accept(gate: Gate, public_key: PublicKey, ip: IpAddr, connecting: Connecting) -> io::Result<Connection> {
     let (peer, muxer) = connecting.await?;
-    let (refusal, failure) = match gate.admit(peer, ip).await {
+    let (refusal, failure) = match gate.admit_connected(peer, ip).await {
         Verdict::Admitted => return Ok((peer, muxer)),
         Verdict::Wait | Verdict::Away => (Refusal::Away, Failure::Away),
-        Verdict::Outside => {
-            gate.on_outsider_refused(ip);
+        Verdict::LinkDown | Verdict::Outside => {
+            gate.lock().on_outsider_refused(ip);
             (Refusal::LocalOnly, Failure::NotLocal)
         }
     };

@@ -22,7 +22,7 @@ use crate::dht::Failure;
 /// How long a refused caller has to send its identify request. kadscope then closes the connection itself.
 const IDENTIFY_TIMEOUT: Duration = Duration::from_secs(3);
 /// How long a host that has refused this node is not dialed.
-const REFUSAL_TTL: Duration = Duration::from_secs(30);
+const REFUSAL_TTL: Duration = Duration::from_secs(10);
 
 #[derive(Clone, Copy, strum::EnumString, strum::IntoStaticStr)]
 pub(in crate::node) enum Refusal {
@@ -103,6 +103,10 @@ impl Refusals {
 
     pub(in crate::node) fn has_peer(&self, peer: &PeerId) -> bool {
         self.0.lock().iter().any(|((other, _), refusal)| other == peer && refusal.expires_at > Instant::now())
+    }
+
+    pub(in crate::node) fn clear(&self) {
+        self.0.lock().clear();
     }
 
     pub(in crate::node) fn forget(&self, peer: &PeerId) {

@@ -4,11 +4,12 @@ use std::mem;
 
 use crate::{
     dht::{AddressScope, Failure, Mode, Multiaddr, PeerId, Timestamp, name::format_short_address},
+    event::describe_dial_failure,
     format::uppercase_first,
     state::{Peer, Query, State, notices::NoticeKind},
 };
 
-const AWAY: &str = "this node is away from home. To give its values to this network, `dial` a peer here";
+const AWAY: &str = "this node is away from home. To give its values to this network, `dial` a new peer here";
 
 impl State {
     pub(in crate::state) fn on_away(&mut self, is_away: bool) -> bool {
@@ -26,6 +27,22 @@ impl State {
         if self.is_away { Some(AWAY.to_owned()) } else { self.explain_refusal() }
     }
 
+    /// Explains why this node has refused a peer, if it has.
+    pub(super) fn explain_own_refusal(&self) -> Option<String> {
+        self.peers.filter_candidates().find_map(|peer| {
+            let address = peer.addresses.first()?;
+            match peer.refusal()? {
+                Failure::Away => Some(format!(
+                    "this node has refused a peer that is not in its home. To give its values to that network, type \
+                     `dial {}`",
+                    format_short_address(address)
+                )),
+                failure @ Failure::NotLocal => Some(describe_dial_failure(address, failure)),
+                _ => None,
+            }
+        })
+    }
+
     /// Explains the latest refusal by a peer that has not admitted this node since.
     pub(super) fn explain_refusal(&self) -> Option<String> {
         let has_refused = |peer: &&Peer| matches!(peer.last_failure, Some(Failure::PeerAway | Failure::PeerLocalOnly));
@@ -35,7 +52,7 @@ impl State {
         }
 
         // The Peers pane of a small window has room for about a hundred characters.
-        let reason = "belongs to another network";
+        let reason = "refused this node, because it belongs to another network";
         if peer.inbound_address.as_ref().or(peer.addresses.first()).is_some_and(|address| self.is_own_host(address)) {
             return Some(format!(
                 "a node on this machine {reason}. If it has a --socket, `kadscope attach` reaches it"

@@ -3,7 +3,7 @@
 use libp2p::multiaddr::Protocol;
 
 use crate::{
-    dht::{Failure, Multiaddr},
+    dht::{Failure, Multiaddr, leads_to_other_machines},
     event::Warning,
     state::{State, notices::NoticeKind},
 };
@@ -18,9 +18,10 @@ impl State {
     /// The listen addresses alone prove nothing, because `--listen` may have left IPv4 out.
     pub fn explain_ipv6_only(&self) -> Option<&'static str> {
         let first_protocols = || self.listen_addresses.iter().filter_map(|address| address.iter().next());
-        let has_ipv4 = first_protocols().any(|first| matches!(first, Protocol::Ip4(ip) if !ip.is_loopback()));
-        let has_ipv6 = first_protocols()
-            .any(|first| matches!(first, Protocol::Ip6(ip) if !ip.is_loopback() && !ip.is_unicast_link_local()));
+        let has_ipv4 =
+            first_protocols().any(|first| matches!(first, Protocol::Ip4(ip) if leads_to_other_machines(ip.into())));
+        let has_ipv6 =
+            first_protocols().any(|first| matches!(first, Protocol::Ip6(ip) if leads_to_other_machines(ip.into())));
         if has_ipv4 || !has_ipv6 {
             return None;
         }

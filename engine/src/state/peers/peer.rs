@@ -42,6 +42,7 @@ kadscope_tap::enum_with_words! {
     pub enum PeerCondition(word) {
         OtherDht = "other DHT",
         Left = "left",
+        Refused = "refused",
         Silent = "silent",
         Mentioned = "mentioned",
     }
@@ -248,6 +249,8 @@ impl Peer {
             Some(PeerCondition::OtherDht)
         } else if self.has_left() {
             Some(PeerCondition::Left)
+        } else if self.refusal().is_some() {
+            Some(PeerCondition::Refused)
         } else if self.is_silent() {
             Some(PeerCondition::Silent)
         } else {
@@ -296,6 +299,11 @@ impl Peer {
     /// Returns whether the peer has said goodbye and disconnected, and has not been seen since.
     pub fn has_left(&self) -> bool {
         self.status != PeerStatus::Connected && self.last_failure.as_ref().is_some_and(is_goodbye)
+    }
+
+    /// Returns why this node has refused the peer, or the peer this node, unless the two have connected since.
+    pub fn refusal(&self) -> Option<&Failure> {
+        self.last_failure.as_ref().filter(|failure| failure.is_confinement() && self.status != PeerStatus::Connected)
     }
 
     /// Returns `incoming` if the peer has opened the current connection, and `outgoing` if this node has.

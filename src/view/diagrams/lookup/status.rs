@@ -241,7 +241,7 @@ impl Status {
 pub(crate) fn failure_word(failure: Option<&Failure>) -> &'static str {
     match failure {
         Some(Failure::TimedOut) => "timed out",
-        Some(Failure::Refused) => "refused",
+        Some(failure) if *failure == Failure::Refused || failure.is_confinement() => "refused",
         Some(Failure::Unreachable) => "unreachable",
         Some(Failure::NoListener) => "not running",
         Some(Failure::NoAddress) => "no address",

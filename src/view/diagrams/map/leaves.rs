@@ -249,6 +249,7 @@ impl<'a> Leaves<'a> {
         } else {
             let peer = state.peers.get(node)?;
             match Mark::for_peer_fault(peer) {
+                Some(fault @ Mark::Refused) => (fault.meanings()[0], fault.meanings()[1], fault.style(theme)),
                 Some(fault) if fault.is_gone() => (fault.meanings()[0], "gone", fault.style(theme)),
                 Some(fault) => (fault.meanings()[0], "foreign", fault.style(theme)),
                 None if self.record.as_ref().is_some_and(|record| record.providers.is_active(node)) => return None,

@@ -32,6 +32,7 @@ pub(super) enum Mark {
     TooSlow,
     Stopped,
     Unreachable,
+    Refused,
     Failed,
     Left,
     Silent,
@@ -57,7 +58,7 @@ impl Mark {
     }
 
     pub(super) fn is_gone(self) -> bool {
-        matches!(self, Self::Left | Self::Unreachable)
+        matches!(self, Self::Left | Self::Unreachable | Self::Refused)
     }
 
     /// Returns what is wrong with a demo node, if anything. If the network is partitioned, `own_side` is this node's
@@ -81,6 +82,7 @@ impl Mark {
         match peer.condition() {
             Some(PeerCondition::OtherDht) => Some(Self::OtherDht),
             Some(PeerCondition::Left) => Some(Self::Left),
+            Some(PeerCondition::Refused) => Some(Self::Refused),
             Some(PeerCondition::Silent) => Some(Self::Unresponsive),
             Some(PeerCondition::Mentioned) | None => {
                 (peer.status == PeerStatus::Unreachable).then_some(Self::Unreachable)
@@ -106,7 +108,7 @@ impl Mark {
             Self::Sybil => "▲",
             Self::Next => "▸",
             Self::Waiting | Self::TooSlow => "◐",
-            Self::Stopped | Self::Unreachable | Self::Failed | Self::Left => "×",
+            Self::Stopped | Self::Unreachable | Self::Refused | Self::Failed | Self::Left => "×",
             Self::Silent | Self::Unresponsive => "∅",
             Self::Liar => "△",
             Self::CutOff => "◌",
@@ -132,6 +134,7 @@ impl Mark {
             | Self::Sybil
             | Self::Stopped
             | Self::Unreachable
+            | Self::Refused
             | Self::Failed
             | Self::Silent
             | Self::Liar => theme.bad,
@@ -164,6 +167,7 @@ impl Mark {
             Self::TooSlow => ["too slow"; 2],
             Self::Stopped => ["stopped"; 2],
             Self::Unreachable => ["unreachable"; 2],
+            Self::Refused => ["refused"; 2],
             Self::Failed => ["failed"; 2],
             Self::Left => ["left"; 2],
             Self::Silent | Self::Unresponsive => ["silent"; 2],

@@ -7,7 +7,7 @@ use crate::view::{
     widgets::{names, prose::Prose},
 };
 use kadscope_engine::{
-    dht::{LISTEN_TIMEOUT, Mode, Multiaddr, Timestamp},
+    dht::{LISTEN_TIMEOUT, Mode, Multiaddr, Timestamp, leads_to_other_machines},
     event::Warning,
     format::uppercase_first,
 };
@@ -81,5 +81,5 @@ pub(super) fn why_empty(scene: &Scene) -> Prose {
 
 /// Returns whether mDNS can announce an address to other machines.
 fn is_announced_by_mdns(address: &Multiaddr) -> bool {
-    matches!(address.iter().next(), Some(Protocol::Ip4(ip)) if !ip.is_loopback())
+    matches!(address.iter().next(), Some(Protocol::Ip4(ip)) if leads_to_other_machines(ip.into()))
 }

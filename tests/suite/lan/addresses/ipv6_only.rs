@@ -14,6 +14,8 @@ fn hints_say_that_the_machine_has_only_ipv6() {
     lan.run_ip(1, &["-4", "addr", "flush", "scope", "global"]);
     lan.run_ip(1, &["link", "add", "v6a", "type", "veth", "peer", "name", "v6b"]);
     lan.run_ip(1, &["addr", "add", "fd00::6/64", "dev", "v6a", "nodad"]);
+    // macOS has this address on such a network, for its translator.
+    lan.run_ip(1, &["addr", "add", "192.0.0.2/32", "dev", "v6a"]);
     for interface in ["v6a", "v6b"] {
         lan.run_ip(1, &["link", "set", interface, "up"]);
     }

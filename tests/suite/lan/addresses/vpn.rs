@@ -26,12 +26,12 @@ fn lan_with_vpn() -> Option<Lan> {
 #[test]
 fn demo_network_listens_on_the_local_network_instead_of_the_tunnel() {
     let Some(lan) = lan_with_vpn() else { return };
-    let lecturer = Laptop::start(&lan, 1, &["--demo", "5", "--tcp", "--mdns"]);
+    let lecturer = Laptop::start(&lan, 1, &["--demo", "5", "--tcp"]);
     let listening = lecturer.wait_for("listening");
     let address = listening["address"].as_str().expect("the address is a string");
     assert!(address.starts_with("/ip4/10.99.0.1/tcp/"), "{address}");
 
-    let mut student = Laptop::start(&lan, 2, &["--slow-after", "off"]);
+    let mut student = Laptop::start(&lan, 2, &["--slow-after", "off", "--peer", address]);
     student.wait_for("identified");
     student.expect("put foo bar", "acknowledged by 5 of 5 peers");
 }

@@ -1,4 +1,4 @@
-//! By default, a node talks only to this machine and to one local network, and both sides of a refusal learn why.
+//! By default, a node talks only to this machine and to its homes, and both sides of a refusal learn why.
 
 use std::fs;
 
@@ -14,7 +14,7 @@ use crate::{
 };
 
 const PORT: [&str; 2] = ["--listen", "/ip4/0.0.0.0/tcp/4001"];
-const LOCAL_ONLY: &str = "the peer may serve only its own network, unless it is started with --no-mdns";
+const LOCAL_ONLY: &str = "refused: the peer serves only its own network, and only its user can change that";
 const OFFICE_ROUTER: &str = "02:00:00:00:00:0a";
 const CAFE_ROUTER: &str = "02:00:00:00:00:0b";
 
@@ -22,6 +22,27 @@ const CAFE_ROUTER: &str = "02:00:00:00:00:0b";
 fn set_router(lan: &Lan, host: usize, mac: &str) {
     lan.run_ip(host, &["neigh", "replace", "10.99.0.254", "lladdr", mac, "dev", "lan"]);
     lan.run_ip(host, &["route", "replace", "default", "via", "10.99.0.254"]);
+}
+
+/// Takes a running node to a network with the same addresses and another router.
+fn move_to(lan: &Lan, host: usize, node: &Laptop, mac: &str) {
+    lan.unplug(host);
+    node.wait_for("interface_down");
+    lan.run_ip(host, &["link", "set", "lan", "up"]);
+    set_router(lan, host, mac);
+}
+
+/// Returns a node and its mate on the first two hosts, which have met in the office and share the value `secret`.
+fn start_colleagues(lan: &Lan) -> (Laptop, Laptop) {
+    for host in [1, 2] {
+        set_router(lan, host, OFFICE_ROUTER);
+    }
+    let mut node = Laptop::start(lan, 1, &PORT);
+    let mate = Laptop::start(lan, 2, &PORT);
+    node.wait_for("identified");
+    mate.wait_for("identified");
+    node.expect("put secret apple", "1 of 1 peer");
+    (node, mate)
 }
 
 /// Returns a network in which the first two hosts are neighbors, and the third is in another subnet.
@@ -93,25 +114,18 @@ fn referrals_to_another_subnet_are_dropped_with_advice_that_works() {
 }
 
 #[test]
-fn node_elsewhere_admits_only_its_group_until_a_dial_moves_it() {
+fn group_elsewhere_admits_only_its_members_until_one_of_them_dials_a_stranger() {
     let Some(lan) = create_lan(3) else { return };
-    for host in [1, 2] {
-        set_router(&lan, host, OFFICE_ROUTER);
-    }
-    let mut node = Laptop::start(&lan, 1, &PORT);
-    let mate = start_stranger(&lan, 2);
-    node.wait_for("identified");
-    mate.wait_for("identified");
-    node.expect("put secret apple", "1 of 1 peer");
+    let (mut node, mut mate) = start_colleagues(&lan);
 
-    for host in [1, 2] {
-        set_router(&lan, host, CAFE_ROUTER);
-    }
+    move_to(&lan, 1, &node, CAFE_ROUTER);
+    move_to(&lan, 2, &mate, CAFE_ROUTER);
     assert_contains(
         &wait_for_warning(&node, "other_local_network"),
         "is not this node's home, so it keeps its 1 value.",
     );
     mate.wait_for_line(r#""away":true"#);
+    node.expect("dial 10.99.0.2:4001", "10.99.0.0/24 is still no home");
 
     let mut stranger = Laptop::start(&lan, 3, &PORT);
     stranger.wait_for_line(r#""failure":"peer_away""#);
@@ -123,13 +137,118 @@ fn node_elsewhere_admits_only_its_group_until_a_dial_moves_it() {
 
     let (is_ok, output) = run_script(&lan, 1, &["--no-mdns", "--peer", "127.0.0.1:4001"], &["get secret"]);
     assert!(!is_ok, "{output}");
-    assert_contains(&output, "a node on this machine belongs to another network");
+    assert_contains(&output, "a node on this machine refused this node");
     assert_contains(&output, "`kadscope attach` reaches it");
     assert_eq!(node.run("log").matches("is not this node's home").count(), 1);
 
-    node.expect("dial 10.99.0.3:4001", "connected to");
+    assert_contains(&stranger.run("peers"), "not connected (refused)");
+
+    node.expect("dial 10.99.0.3:4001", "10.99.0.0/24 is now a home too, so its peers get this node's 2 values");
     node.wait_for_line(r#""away":false"#);
     stranger.wait_for("record_stored");
+    assert_contains(&wait_for_warning(&mate, "home_moved"), "10.99.0.0/24 is now a home too");
+    mate.expect("dial 10.99.0.3:4001", "connected to");
+    mate.expect("put color blue", "2 of 2 peers");
+}
+
+#[test]
+fn group_that_stays_accepts_a_new_router() {
+    let Some(lan) = create_lan(3) else { return };
+    let (node, mate) = start_colleagues(&lan);
+
+    for host in [1, 2] {
+        set_router(&lan, host, CAFE_ROUTER);
+    }
+    for member in [&node, &mate] {
+        wait_for_warning(member, "home_moved");
+    }
+    assert_contains(&run_script(&lan, 3, &[], &["put color red"]).1, "2 of 2 peers");
+}
+
+#[test]
+fn container_neither_becomes_the_home_nor_is_refused() {
+    let Some(lan) = create_lan(3) else { return };
+    lan.run_ip(3, &["link", "del", "lan"]);
+    for line in [
+        "link add docker0 type bridge mcast_snooping 0",
+        "addr add 172.17.0.1/16 dev docker0",
+        "link set docker0 up",
+        &format!("link add veth0 type veth peer name lan netns {}", lan.namespace(3)),
+        "link set veth0 master docker0 up",
+    ] {
+        lan.run_ip(1, &line.split(' ').collect::<Vec<_>>());
+    }
+    lan.run_ip(3, &["addr", "add", "172.17.0.2/16", "dev", "lan"]);
+    lan.run_ip(3, &["link", "set", "lan", "up"]);
+    let node = Laptop::start(&lan, 1, &PORT);
+    node.wait_for_line("/ip4/172.17.0.1/tcp/4001");
+    let in_container = |command| run_script(&lan, 3, &["--peer", "172.17.0.1:4001"], &[command]).1;
+
+    assert_contains(&in_container("put secret apple"), "1 of 1 peer");
+    let mate = start_stranger(&lan, 2);
+    mate.wait_for("record_stored");
+    assert_contains(&in_container("get secret"), "get secret: apple");
+}
+
+#[test]
+fn directory_that_was_only_used_alone_keeps_its_values_elsewhere() {
+    let Some(lan) = create_lan(2) else { return };
+    set_router(&lan, 1, OFFICE_ROUTER);
+    let dir = temp_dir();
+    let path = dir.path().display().to_string();
+    run_script(&lan, 1, &["--data", &path, "--ready", "0"], &["put secret apple"]);
+
+    set_router(&lan, 1, CAFE_ROUTER);
+    let mut stranger = start_stranger(&lan, 2);
+    let node = Laptop::start(&lan, 1, &["--data", &path]);
+    let warning = wait_for_warning(&node, "other_local_network");
+    for advice in ["`dial` a new peer", "--move-data", "--mdns"] {
+        assert_contains(&warning, advice);
+    }
+    stranger.wait_for_line(r#""failure":"peer_away""#);
+    assert_not_contains(&stranger.run("records"), "apple");
+}
+
+#[test]
+fn script_that_is_away_does_not_pass_off_its_own_copy() {
+    let Some(lan) = create_lan(2) else { return };
+    set_router(&lan, 1, OFFICE_ROUTER);
+    let (_dir, path) = directory_with_home(&lan);
+    let get = || run_script(&lan, 1, &["--data", &path, "--ready", "0"], &["get secret"]);
+    let (is_ok, output) = get();
+    assert!(is_ok, "{output}");
+
+    set_router(&lan, 1, CAFE_ROUTER);
+    let (is_ok, output) = get();
+    assert!(!is_ok, "{output}");
+    assert_contains(&output, "apple");
+}
+
+#[test]
+fn node_with_neighbors_is_not_advised_to_leave_them() {
+    let Some(lan) = lan_with_outsider() else { return };
+    let (node, _mate) = start_colleagues(&lan);
+    let (_, output) = run_script(&lan, 3, &["--peer", "10.99.0.1:4001"], &["get secret"]);
+    assert_contains(&output, LOCAL_ONLY);
+    assert_contains(&wait_for_warning(&node, "outside_caller"), "restart this node and its peers with --mdns");
+}
+
+#[test]
+fn address_to_share_is_on_the_link_of_the_peers() {
+    let Some(lan) = create_lan(2) else { return };
+    for line in [
+        "link add nat type veth peer name host",
+        "addr add 10.0.2.15/24 dev nat",
+        "link set nat up",
+        "link set host up",
+        "route add default via 10.0.2.2",
+    ] {
+        lan.run_ip(1, &line.split(' ').collect::<Vec<_>>());
+    }
+    let node = Laptop::start(&lan, 1, &[]);
+    assert_eq!(node.wait_for("lan_address")["address"], "10.0.2.15");
+    let _mate = start_stranger(&lan, 2);
+    node.wait_for_line(r#""event":"lan_address","address":"10.99.0.1""#);
 }
 
 #[test]

@@ -22,7 +22,7 @@ use super::{
     probe::Probe,
 };
 use crate::{
-    dht::{MDNS_QUERY_INTERVALS, plain_error_message},
+    dht::{MDNS_QUERY_INTERVALS, leads_to_other_machines, plain_error_message},
     node::timing::sleep_until_some,
 };
 
@@ -230,7 +230,9 @@ impl SocketTask {
 
     fn on_interface_change(&mut self, change: IfEvent) -> Option<SocketEvent> {
         match change {
-            IfEvent::Up(IpNet::V4(network)) if !network.addr().is_loopback() => Some(self.join_group(network)),
+            IfEvent::Up(IpNet::V4(network)) if leads_to_other_machines(network.addr().into()) => {
+                Some(self.join_group(network))
+            }
             IfEvent::Down(IpNet::V4(network)) => {
                 self.extra_queries.remove_interface(network.addr());
                 Some(SocketEvent::InterfaceDown(network.addr()))

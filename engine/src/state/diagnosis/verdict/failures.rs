@@ -220,6 +220,7 @@ fn no_response_advice(query: &Query, state: &State, failures: &FailureSummary) -
     match failures.main_failure {
         Some(Failure::WrongIdentity(_)) => Some("Use the new peer ID, or remove the old one with `forget`".to_owned()),
         Some(Failure::NameServers | Failure::NoSuchName | Failure::NoTransport(_) | Failure::LinkLocal) => None,
+        Some(ref failure) if failure.is_confinement() => None,
         _ if are_queried_peers_connected(query, state) => {
             let advice = inflect(
                 request_count,

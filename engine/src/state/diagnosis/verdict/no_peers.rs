@@ -36,7 +36,7 @@ pub(super) fn explain_no_requests(query: &Query, state: &State) -> String {
 
 /// Explains why the routing table is empty.
 pub(super) fn explain_empty_table(state: &State, now: Timestamp) -> String {
-    if let Some(reason) = state.explain_confinement() {
+    if let Some(reason) = state.explain_confinement().or_else(|| state.explain_own_refusal()) {
         return format!("No peers to query: {reason}");
     }
     if is_too_early(state, now) {
@@ -192,6 +192,7 @@ impl State {
             _ => format!("all {count} known servers"),
         };
         let fate = match servers().filter(|peer| peer.has_left()).count() {
+            _ if servers().all(|peer| peer.refusal().is_some()) => inflect(count, "is refused", "are refused"),
             0 => inflect(count, "is unreachable", "are unreachable"),
             left if left == count => inflect(count, "has left", "have left"),
             _ => "have left or are unreachable",
