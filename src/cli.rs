@@ -99,7 +99,7 @@ pub struct Arguments {
 #[derive(Debug, Subcommand)]
 enum Subcommands {
     /// Explore a demo network of real libp2p nodes running in a single process
-    #[command(after_help = help::DEMO_EXAMPLES)]
+    #[command(after_help = help::DEMO_EXAMPLES, mut_arg("mdns", |mdns| mdns.hide(true)))]
     Demo(Demo),
     /// Learn how Kademlia works through short lessons
     #[command(after_help = help::LEARN_EXAMPLES)]

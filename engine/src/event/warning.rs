@@ -277,7 +277,8 @@ pub enum Warning {
         "{network} is not this node's home, so it keeps its {}. To share values there, `dial` a new peer{}",
         pluralize(*.value_count, "value"),
         if *.is_saved {
-            " or restart with --move-data. Containers, whose network often changes, need --mdns, which admits any address"
+            ", or restart this node and its peers with --move-data. Containers, whose network often changes, need \
+             --mdns, which admits any address"
         } else {
             "; to start empty, restart kadscope"
         }
@@ -311,8 +312,8 @@ pub enum OutsiderRemedy {
     MoveData,
     /// The node has peers on its local network.
     #[error(
-        "To share all values with any address, restart this node and its peers with --mdns. With --no-mdns, it would \
-         lose those peers"
+        "To share all values with any address, restart this node and its peers with --mdns, one at a time so that the \
+         values survive. `id` then shows its new address. With --no-mdns, it would lose those peers"
     )]
     Mdns,
 }

@@ -51,10 +51,10 @@ impl HomeLabel {
         }
     }
 
-    /// Removes the label from the protocols of a peer, and returns it.
-    pub(in crate::node) fn take(protocols: &mut Vec<StreamProtocol>) -> Label {
-        let index = protocols.iter().position(|protocol| protocol.as_ref().starts_with(PREFIX));
-        index.map_or_default(|index| Label::parse(&protocols.remove(index).as_ref()[PREFIX.len()..]))
+    /// Removes the label from the protocols of a peer, and returns it. Only a confined node has one.
+    pub(in crate::node) fn take(protocols: &mut Vec<StreamProtocol>) -> Option<Label> {
+        let index = protocols.iter().position(|protocol| protocol.as_ref().starts_with(PREFIX))?;
+        Some(Label::parse(&protocols.remove(index).as_ref()[PREFIX.len()..]))
     }
 
     fn new_handler(&mut self, id: ConnectionId, peer: PeerId, address: &Multiaddr) -> Handler {
@@ -66,7 +66,7 @@ impl HomeLabel {
 
     fn protocol_for(&self, peer: &PeerId, ip: Option<IpAddr>) -> Option<StreamProtocol> {
         let label = self.gate.lock().label_for(peer, ip);
-        StreamProtocol::try_from_owned(format!("{PREFIX}{label}")).ok().filter(|_| !label.is_empty())
+        StreamProtocol::try_from_owned(format!("{PREFIX}{label}")).ok()
     }
 }
 

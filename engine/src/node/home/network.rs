@@ -64,14 +64,17 @@ impl Home {
     /// Returns whether nothing shows the two to be different networks.
     pub(super) fn may_equal(self, other: Self) -> bool {
         let routers = self.digest().zip(other.digest());
-        (self.is_in_subnet(other.address) || other.is_in_subnet(self.address))
-            && routers.is_none_or(|(own, other)| is_same_router(own, other))
+        self.overlaps(other.address) && routers.is_none_or(|(own, other)| is_same_router(own, other))
     }
 
     /// Returns whether an address has the subnet of this home. That of a guess need only overlap.
     pub(super) fn is_in_subnet(self, address: IpNet) -> bool {
-        let overlaps = self.address.contains(&address) || address.contains(&self.address);
-        address.trunc() == self.subnet() || (self.is_guess() && overlaps)
+        address.trunc() == self.subnet() || (self.is_guess() && self.overlaps(address))
+    }
+
+    /// Two machines of one network may have been given different netmasks.
+    fn overlaps(self, address: IpNet) -> bool {
+        self.address.contains(&address) || address.contains(&self.address)
     }
 
     /// Returns whether a link is this home, and what shows that.
@@ -130,7 +133,7 @@ pub(in crate::node) struct Label(pub(super) Vec<LabeledHome>);
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(super) struct LabeledHome {
     pub(super) home: Home,
-    /// Whether the node is there now. A peer on the same machine sees that itself, and is not told.
+    /// Whether this is the link to the peer. One on the same machine sees the links itself, and is not told.
     pub(super) is_present: bool,
 }
 

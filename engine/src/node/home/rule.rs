@@ -27,7 +27,7 @@ use netdev::ipnet::IpNet;
 use super::network::{Home, Label, LabeledHome, MAX_HOMES, SavedHomes};
 use crate::{
     dht::{Failure, PeerId},
-    node::host::links::{Link, Reading},
+    node::host::links::{Link, Reading, Route},
 };
 use link::PresentLink;
 
@@ -96,6 +96,8 @@ struct Contact {
     heard_at: Option<Instant>,
     /// This is `None` until the peer has identified itself.
     label: Option<Label>,
+    /// Whether it has identified itself without a label, so that it may pass values on to anybody.
+    is_unconfined: bool,
 }
 
 /// A node's homes, and all that decides whom it admits.
@@ -162,9 +164,12 @@ impl Homes {
     pub(in crate::node) fn judge_stranger(&self, ip: IpAddr) -> Verdict {
         let location = self.locate(ip);
         match location {
-            // A new node on this machine may already be talking to the machine that was refused.
-            Location::ThisMachine if self.has_refused_stranger => self.judge_whereabouts(),
-            Location::ThisMachine | Location::Container => Verdict::Admitted,
+            Location::ThisMachine => match self.judge_whereabouts() {
+                // Otherwise, a new node on this machine may already be talking to the machine that was refused.
+                Verdict::Away if !self.has_refused_stranger => Verdict::Admitted,
+                verdict => verdict,
+            },
+            Location::Container => Verdict::Admitted,
             Location::At(_) => match self.links_to(location).map(|link| self.judge_link(link)).min() {
                 Some(verdict) => verdict,
                 None if self.reading.down.iter().any(|subnet| subnet.contains(&ip)) => Verdict::LinkDown,
@@ -184,6 +189,10 @@ impl Homes {
 
     /// Judges a new connection.
     pub(super) fn admit(&mut self, peer: &PeerId, ip: IpAddr, now: Instant) -> Verdict {
+        if self.has_left_place() && !self.links.is_empty() {
+            self.make_place_home();
+            self.review();
+        }
         let location = self.locate(ip);
         let verdict = self.judge(peer, ip);
         let Some((route, subnet)) = self.best_link_to(location).map(|link| (link.route, link.subnet())) else {
@@ -206,7 +215,11 @@ impl Homes {
         let contact = self.contacts.get(peer)?;
         let has_other_homes = contact.label.as_ref().is_some_and(|label| self.is_other_group(label));
         match contact.location {
-            Location::ThisMachine => has_other_homes.then_some(Failure::PeerAway),
+            Location::ThisMachine if has_other_homes => Some(Failure::PeerAway),
+            Location::ThisMachine => {
+                let is_open_door = contact.is_unconfined && !self.knows(peer);
+                (is_open_door && self.judge_whereabouts() == Verdict::Away).then_some(Failure::Away)
+            }
             Location::Container => None,
             // A connection whose link is gone ends like any other that breaks.
             Location::At(ip) => {
@@ -234,7 +247,8 @@ impl Homes {
                 // A dialed peer must not take this node for away, because its link is about to become a home.
                 let dialed = location.filter(|_| self.invited.contains(peer));
                 let dialed = dialed.and_then(|location| self.best_link_to(location)).map(Home::at);
-                let is_present = |home| self.links.iter().any(|link| link.is(home));
+                let shared_links = || self.links_to(location.unwrap_or(Location::ThisMachine));
+                let is_present = |home| shared_links().any(|link| link.is(home));
                 let entries = homes.map(|home| (home, is_present(home))).chain(dialed.map(|home| (home, true)));
                 entries.map(|(home, is_present)| LabeledHome { home: home.blur(), is_present }).collect()
             }
@@ -299,7 +313,7 @@ impl Homes {
     /// Returns why the node must part with a new peer, if the first home was decided during its handshake.
     pub(in crate::node) fn on_connected(&mut self, peer: PeerId, ip: IpAddr) -> Option<Failure> {
         let location = self.locate(ip);
-        let new = Contact { location, role: Role::Bystander, heard_at: None, label: None };
+        let new = Contact { location, role: Role::Bystander, heard_at: None, label: None, is_unconfined: false };
         self.contacts.entry(peer).or_insert(new).location = location;
         self.find_refusal(&peer)
     }
@@ -313,8 +327,15 @@ impl Homes {
     }
 
     /// Handles a peer's identify message. Returns why the node must part with the peer, if it must.
-    pub(in crate::node) fn on_identified(&mut self, peer: PeerId, label: Label, now: Instant) -> Option<Failure> {
+    pub(in crate::node) fn on_identified(
+        &mut self,
+        peer: PeerId,
+        label: Option<Label>,
+        now: Instant,
+    ) -> Option<Failure> {
         let contact = self.contacts.get_mut(&peer)?;
+        contact.is_unconfined = label.is_none();
+        let label = label.unwrap_or_default();
         self.news.needs_reading |= contact.label.as_ref().is_some_and(|earlier| *earlier != label);
         contact.label = Some(label);
         self.on_heard(peer, Role::Bystander, now);
@@ -416,11 +437,21 @@ impl Homes {
         self.saved.homes = [absent, present].concat();
     }
 
+    fn has_left_place(&self) -> bool {
+        self.saved.place.is_some_and(|place| self.judge_presence(place) == Verdict::Away)
+    }
+
+    fn make_place_home(&mut self) {
+        self.set_first_homes(Vec::from_iter(self.saved.place));
+    }
+
     fn update_place(&mut self) {
-        if let Some(place) = self.saved.place
-            && self.judge_presence(place) == Verdict::Away
-        {
-            return self.set_first_homes(vec![place]);
+        if self.has_left_place() {
+            // A machine without a router may only be offline. It counts as elsewhere once a peer calls.
+            if self.links.iter().any(|link| link.link.route > Route::None) {
+                self.make_place_home();
+            }
+            return;
         }
         if self.has_home() || !self.has_saved_values {
             return;
@@ -477,20 +508,21 @@ impl Homes {
 
     fn find_first_homes(&self, location: Location, role: Role, label: &Label) -> Option<Vec<Home>> {
         let link = self.best_link_to(location).filter(|_| location != Location::ThisMachine);
-        let is_at_home = |link: &Link| label.present_homes().any(|home| home.is_in_subnet(link.addresses[0]));
+        let is_at_home = link.is_some() && label.present_homes().next().is_some();
         if location == Location::Container {
             None
-        } else if label.is_empty() || link.is_some_and(is_at_home) {
+        } else if label.is_empty() || is_at_home {
             link.filter(|_| role > Role::Bystander).map(|link| vec![Home::at(link)])
         } else {
             // The peer's values would otherwise travel on through this node. Its own stay where they were saved.
-            let place = self.saved.place.filter(|place| !label.homes().any(|home| home.may_equal(*place)));
+            let is_here = label.homes().any(|home| self.judge_presence(home) == Verdict::Admitted);
+            let place = self.saved.place.filter(|place| !is_here && !label.homes().any(|home| home.may_equal(*place)));
             Some(place.map_or_else(|| label.homes().take(MAX_HOMES).collect(), |place| vec![place]))
         }
     }
 
     fn find_new_homes(&self, peer: &PeerId) -> Vec<Home> {
-        let Some(Contact { location, role, heard_at, label: Some(label) }) = self.contacts.get(peer) else {
+        let Some(Contact { location, role, heard_at, label: Some(label), .. }) = self.contacts.get(peer) else {
             return Vec::new();
         };
         let is_new_home = |link: &&PresentLink| match *location {

@@ -32,7 +32,8 @@ pub(in crate::node) struct Reading {
 
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(in crate::node) struct Link {
-    /// This machine's addresses with the lengths of their subnets. There is at least one, and IPv4 comes first.
+    /// This machine's addresses with the lengths of their subnets. There is at least one. That beside the IPv4
+    /// gateway comes first, and IPv6 last.
     pub(in crate::node) addresses: Vec<IpNet>,
     pub(in crate::node) router: Router,
     pub(in crate::node) route: Route,
@@ -113,7 +114,7 @@ pub(in crate::node) fn read(previous: &[Link]) -> Option<Reading> {
     let mut reading = Reading { own: addresses.iter().map(if_addrs::Interface::ip).collect(), ..Reading::default() };
     for interface in &interfaces {
         let Some(link) = to_link(interface) else { continue };
-        if link.router == Router::Absent && is_inward_bridge(&Path::new("/sys/class/net").join(&interface.name)) {
+        if link.router == Router::Absent && leads_inward(&interface.name) {
             reading.bridges.extend(link.addresses);
         } else if interface.is_running() {
             if link.router == Router::Unreadable {
@@ -149,6 +150,10 @@ fn has_doubtful_router(interface: &Interface, previous: &[Link]) -> bool {
 }
 
 /// Returns whether an interface is a bridge whose ports all lead to containers and virtual machines. Only Linux tells.
+pub(in crate::node) fn leads_inward(interface: &str) -> bool {
+    is_inward_bridge(&Path::new("/sys/class/net").join(interface))
+}
+
 fn is_inward_bridge(interface_dir: &Path) -> bool {
     // A network card has a `device`. A VLAN, bond or overlay has a type, which the port of a container lacks.
     let is_inward = |port: &Path| {
@@ -168,7 +173,10 @@ fn to_link(interface: &Interface) -> Option<Link> {
         Some(gateway) if interface.default => (Router::from_mac(gateway.mac_addr), Route::Default),
         Some(gateway) => (Router::from_mac(gateway.mac_addr), Route::Gateway),
     };
-    Link::new(interface.ip_addrs_with_prefix(), router, route)
+    let mut addresses = interface.ip_addrs_with_prefix();
+    let gateway = interface.gateway.as_ref().and_then(|gateway| gateway.ipv4.first().copied());
+    addresses.sort_by_key(|address| !gateway.is_some_and(|gateway| address.contains(&IpAddr::V4(gateway))));
+    Link::new(addresses, router, route)
 }
 
 fn to_plain_link(interface: &if_addrs::Interface) -> Option<Link> {

@@ -4,7 +4,7 @@ use std::net::{IpAddr, Ipv4Addr, UdpSocket};
 
 use if_addrs::IfAddr;
 
-use crate::dht::leads_to_other_machines;
+use crate::{dht::leads_to_other_machines, node::host::links::leads_inward};
 
 /// Name prefixes of interfaces that can broadcast, but lead only to containers or virtual machines on this host.
 const VIRTUAL_INTERFACE_PREFIXES: [&str; 12] =
@@ -33,7 +33,7 @@ pub(super) fn address_beside(peer: Ipv4Addr) -> Option<IpAddr> {
     let interfaces = if_addrs::get_if_addrs().ok()?;
     let mut candidates = interfaces.into_iter().filter(is_beside).filter_map(to_candidate);
     let physical = candidates.find(|candidate| candidate.can_broadcast && !is_virtual(&candidate.interface));
-    physical.map(|candidate| candidate.address.into())
+    physical.filter(|candidate| !leads_inward(&candidate.interface)).map(|candidate| candidate.address.into())
 }
 
 /// Returns the source address that this machine uses for packets to other networks, or `None` if it has no route.
@@ -60,7 +60,7 @@ fn to_candidate(interface: if_addrs::Interface) -> Option<Candidate> {
 
 fn choose_address(default_route: Option<IpAddr>, candidates: &[Candidate]) -> Option<IpAddr> {
     let mut broadcasting =
-        candidates.iter().filter(|candidate| candidate.can_broadcast && !is_proxy(candidate.address));
+        candidates.iter().filter(|candidate| candidate.can_broadcast && !is_same_everywhere(candidate.address));
     if broadcasting.clone().any(|candidate| default_route == Some(candidate.address.into())) {
         return default_route;
     }
@@ -68,9 +68,10 @@ fn choose_address(default_route: Option<IpAddr>, candidates: &[Candidate]) -> Op
     physical.map(|candidate| candidate.address.into()).or(default_route)
 }
 
-/// Proxies such as Clash give their adapter an address in 198.18.0.0/15, which is reserved for benchmarks.
-fn is_proxy(address: Ipv4Addr) -> bool {
-    matches!(address.octets(), [198, 18 | 19, ..])
+/// Proxies such as Clash give their adapter an address in 198.18.0.0/15, which is reserved for benchmarks. VirtualBox and
+/// QEMU give 10.0.2.15 to every machine behind their NAT.
+fn is_same_everywhere(address: Ipv4Addr) -> bool {
+    matches!(address.octets(), [198, 18 | 19, ..] | [10, 0, 2, 15])
 }
 
 fn is_virtual(interface: &str) -> bool {
@@ -106,12 +107,13 @@ mod tests {
     }
 
     #[test]
-    fn local_network_wins_over_the_adapter_of_a_proxy() {
-        let proxy = Ipv4Addr::new(198, 18, 0, 1);
-        let mut all = vec![Candidate { interface: "Meta".to_owned(), address: proxy, can_broadcast: true }];
-        assert_eq!(choose_address(Some(proxy.into()), &all), Some(proxy.into()));
-        all.extend(candidates());
-        assert_eq!(choose_address(Some(proxy.into()), &all), Some(ETHERNET.into()));
+    fn local_network_wins_over_the_adapter_of_a_proxy_or_a_nat() {
+        for address in [Ipv4Addr::new(198, 18, 0, 1), Ipv4Addr::new(10, 0, 2, 15)] {
+            let mut all = vec![Candidate { interface: "enp0s3".to_owned(), address, can_broadcast: true }];
+            assert_eq!(choose_address(Some(address.into()), &all), Some(address.into()));
+            all.extend(candidates());
+            assert_eq!(choose_address(Some(address.into()), &all), Some(ETHERNET.into()));
+        }
     }
 
     #[test]

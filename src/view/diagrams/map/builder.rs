@@ -148,6 +148,8 @@ impl<'a> TreeBuilder<'a> {
                     state.peers.filter_candidates().filter(|peer| !peer.is_temporary() && !is_left_out(peer)).collect();
                 builder.counted_peers = peers.iter().map(|peer| peer.position).collect();
                 builder.tree.gone_count = peers.iter().filter(|peer| Mark::has_left_or_is_unreachable(peer)).count();
+                builder.tree.refused_count =
+                    peers.iter().filter(|peer| Mark::for_peer_fault(peer) == Some(Mark::Refused)).count();
                 builder.count_members(peers.into_iter().map(Member::from));
             }
             Source::None => {}

@@ -20,6 +20,8 @@ pub(super) struct Tree {
     pub(super) scope: String,
     /// The number of known peers that are gone, which `scope` does not count.
     pub(super) gone_count: usize,
+    /// Those of them that are only refused.
+    pub(super) refused_count: usize,
     /// The word that follows the size of a pile: "nodes", or "known" as in "72 known".
     pub(super) unit: &'static str,
     /// The levels, indexed by common prefix length with the center. A node that is itself the center is in no level.
@@ -116,6 +118,7 @@ impl Tree {
             id_bits: KEY_BITS,
             scope: String::new(),
             gone_count: 0,
+            refused_count: 0,
             unit: "nodes",
             levels: Vec::new(),
             nodes: BTreeMap::new(),
@@ -144,8 +147,9 @@ impl Tree {
 
     /// Returns the left and right parts of the heading, worded to fit into `width` columns together.
     pub(super) fn heading(&self, width: usize) -> (String, &'static str) {
-        let gone = if self.gone_count > 0 { format!(", {} gone", self.gone_count) } else { String::new() };
-        let scope = &format!("{}{gone}", self.scope);
+        let note = |count: usize, word: &str| if count > 0 { format!(", {count} {word}") } else { String::new() };
+        let gone = note(self.gone_count - self.refused_count, "gone");
+        let scope = &format!("{}{gone}{}", self.scope, note(self.refused_count, "refused"));
         let sorted = format!("{scope}, by hash");
         let rule = "matching bit goes right: closer →";
         let wordings = [(&sorted, rule), (scope, rule), (&sorted, "closer →"), (scope, "closer →")];

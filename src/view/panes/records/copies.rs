@@ -10,9 +10,12 @@ use kadscope_engine::{
     dht::{PeerId, TAIL, newest::Criterion},
     event::RecordKind,
     format::preview_value_with_limit,
-    state::records::{
-        RecordEntry,
-        holders::{Evidence, Holders, Holding},
+    state::{
+        peers::PeerCondition,
+        records::{
+            RecordEntry,
+            holders::{Evidence, Holders, Holding},
+        },
     },
 };
 
@@ -21,9 +24,11 @@ const MAX_ROWS: usize = 8;
 const MAX_VALUE_CHARS: usize = 24;
 
 /// Returns the glyph for what a peer holds, and the glyph's meaning for the legend.
-fn symbol(scene: &Scene, holding: Holding) -> (Span<'static>, &'static str) {
+fn symbol(scene: &Scene, holders: &Holders, peer: &PeerId) -> (Span<'static>, &'static str) {
     let theme = scene.theme;
-    match holding {
+    let is_refused = scene.state.peers.get(peer).is_some_and(|peer| peer.condition() == Some(PeerCondition::Refused));
+    match holders.get(peer) {
+        Holding::Gone if is_refused => (Span::styled("×", theme.bad), "refused"),
         Holding::Copy => (Span::styled("■", theme.mark), "has it"),
         Holding::Sent => (Span::styled("▣", theme.mark), "sent"),
         Holding::OtherValue => (Span::styled("≠", theme.bad), "different value"),
@@ -74,11 +79,11 @@ pub(crate) fn write(page: &mut PageWriter, scene: &Scene, record: &RecordEntry) 
     let cell = |peer: &PeerId| {
         let name = Label::short(scene, peer).fit(name_width);
         let padding = " ".repeat(name_width.saturating_sub(text::width(&name)));
-        Line::from(vec![symbol(scene, holders.get(peer)).0, Span::raw(format!(" {name}{padding}"))])
+        Line::from(vec![symbol(scene, &holders, peer).0, Span::raw(format!(" {name}{padding}"))])
     };
     if peers.len() <= MAX_ROWS {
         for peer in &peers {
-            let note = holders.peers.get(peer).map_or(symbol(scene, holders.get(peer)).1, |known| &known.note);
+            let note = holders.peers.get(peer).map_or(symbol(scene, &holders, peer).1, |known| &known.note);
             let mut row = cell(peer);
             row.push_span(Span::styled(format!("  {}", text::escape(note)), theme.quiet));
             page.line(line::truncate(row, page.width));
@@ -87,14 +92,14 @@ pub(crate) fn write(page: &mut PageWriter, scene: &Scene, record: &RecordEntry) 
         page.lines.extend(line::grid(&peers.iter().map(cell).collect::<Vec<_>>(), name_width + 4, page.width + 2));
     }
 
-    let mut holdings: Vec<Holding> = peers.iter().map(|peer| holders.get(peer)).collect();
-    holdings.sort_unstable();
+    let mut by_holding = peers.clone();
+    by_holding.sort_by_key(|peer| holders.get(peer));
     let mut legend = Legend::default();
     let is_about_any_provider = record.identity.provider().is_some() && holders.evidence != Evidence::Complete;
-    if is_about_any_provider && holdings.contains(&Holding::Copy) {
-        legend.push_span(symbol(scene, Holding::Copy).0, "points to a provider");
+    if is_about_any_provider && let Some(holder) = peers.iter().find(|peer| holders.get(peer) == Holding::Copy) {
+        legend.push_span(symbol(scene, &holders, holder).0, "points to a provider");
     }
-    for (glyph, meaning) in holdings.into_iter().map(|holding| symbol(scene, holding)) {
+    for (glyph, meaning) in by_holding.iter().map(|peer| symbol(scene, &holders, peer)) {
         legend.push_span(glyph, meaning);
     }
     legend

@@ -91,7 +91,7 @@ impl Node {
         self.homes.admit(&peer(1), ip(address), self.now)
     }
 
-    /// Connects to a peer that has this label. Returns whether the two stay together.
+    /// Connects to a peer that has this label, or none if it is `-`. Returns whether the two stay together.
     fn meet(&mut self, address: &str, standing: Standing, role: Role, label: &str) -> bool {
         if self.admit(address, standing) != Admitted {
             return false;
@@ -99,7 +99,8 @@ impl Node {
         self.homes.on_connected(peer(1), ip(address));
         // A request may overtake identify.
         self.homes.on_heard(peer(1), role.min(Role::Client), self.now);
-        let refusal = self.homes.on_identified(peer(1), Label::parse(label), self.now);
+        let label = (label != "-").then(|| Label::parse(label));
+        let refusal = self.homes.on_identified(peer(1), label, self.now);
         self.homes.on_heard(peer(1), role, self.now);
         refusal.is_none()
     }
@@ -186,6 +187,19 @@ fn node_that_is_away_admits_new_terminals_until_it_has_refused_another_machine()
 }
 
 #[test]
+fn node_that_is_away_parts_with_a_new_terminal_that_is_not_confined() {
+    for (link, standing, label, stays) in [
+        (CAFE, Stranger, "-", false),
+        (CAFE, Stranger, "", true),
+        (CAFE, Known, "-", true),
+        (OFFICE, Stranger, "-", true),
+    ] {
+        let mut node = Node::at(&[OFFICE], &[link]);
+        assert_eq!(node.meet(TERMINAL, standing, Role::Server, label), stays, "{label:?} in {link}");
+    }
+}
+
+#[test]
 fn node_without_a_home_takes_the_link_of_a_peer_or_its_homes() {
     let in_cafe = format!("{THEIR_OFFICE},{THEIR_CAFE}*");
     let both = format!("{OFFICE},{HOTSPOT}");
@@ -194,6 +208,7 @@ fn node_without_a_home_takes_the_link_of_a_peer_or_its_homes() {
         ("its script", NEIGHBOR, Role::Client, "", &[CAFE]),
         ("another program", NEIGHBOR, Role::Bystander, "", &[]),
         ("a peer at home", NEIGHBOR, Role::Server, &in_cafe, &[CAFE]),
+        ("that, with another netmask", NEIGHBOR, Role::Server, "192.168.0.0/16@bbbb0000*", &[CAFE]),
         ("a peer that is away", NEIGHBOR, Role::Server, THEIR_OFFICE, &[THEIR_OFFICE]),
         ("a new terminal", TERMINAL, Role::Server, "", &[]),
         ("a terminal with homes", TERMINAL, Role::Server, &both, &[OFFICE, HOTSPOT]),
@@ -276,7 +291,7 @@ fn new_router_is_accepted_if_the_link_and_a_known_peer_have_stayed() {
         }
         if let Some(address) = heard_at {
             node.homes.on_connected(peer(1), ip(address));
-            node.homes.on_identified(peer(1), Label::parse(THEIR_OFFICE), node.now);
+            node.homes.on_identified(peer(1), Some(Label::parse(THEIR_OFFICE)), node.now);
         }
         assert_eq!(node.homes.judge_whereabouts() == Admitted, is_accepted, "{case}");
     }
@@ -302,6 +317,7 @@ fn only_this_machine_learns_the_addresses_and_whole_digests() {
         (Some(TERMINAL), format!("{OFFICE},{HOTSPOT}")),
         (Some(ON_HOTSPOT), blurred.clone()),
         (None, blurred),
+        (Some(NEIGHBOR), format!("{THEIR_OFFICE},{THEIR_HOTSPOT}")),
         (Some(CONTAINER), String::new()),
     ] {
         assert_eq!(node.homes.label_for(&peer(1), address.map(ip)).to_string(), expected, "{address:?}");
@@ -315,6 +331,8 @@ fn directory_with_values_belongs_where_it_has_been() {
         ("a new one", &[][..], &[][..], &[OFFICE][..], &[place][..]),
         ("still there", &[place], &[], &[OFFICE], &[place]),
         ("elsewhere", &[place], &[], &[CAFE], &[OFFICE]),
+        ("offline", &[place], &[], &[], &[place]),
+        ("that, with the adapter of a virtual machine", &[place], &[], &["10.0.5.10/24"], &[place]),
         ("elsewhere, after a peer on this machine", &[place], &[NEIGHBOR], &[CAFE], &[OFFICE]),
         ("only peers", &[], &[NEIGHBOR], &[HOTSPOT], &["192.168.1.0/24@?"]),
         ("back with them", &[], &[NEIGHBOR, "10.8.0.1"], &[OFFICE], &[OFFICE]),
@@ -332,13 +350,23 @@ fn directory_with_values_belongs_where_it_has_been() {
 #[test]
 fn place_yields_to_a_neighbor_but_not_to_another_group() {
     let place = &*format!("place {OFFICE}");
-    for (address, label, stays, expected) in
-        [("10.0.5.66", "", true, "10.0.5.10/24"), (TERMINAL, HOTSPOT, false, OFFICE), (TERMINAL, OFFICE, true, OFFICE)]
-    {
+    for (address, label, stays, expected) in [
+        ("10.0.5.66", "", true, "10.0.5.10/24"),
+        (TERMINAL, "10.0.5.10/24", true, "10.0.5.10/24"),
+        (TERMINAL, HOTSPOT, false, OFFICE),
+        (TERMINAL, OFFICE, true, OFFICE),
+    ] {
         let mut node = Node::at(&[place], &["10.0.5.10/24", OFFICE]);
         node.admit(address, Stranger);
         node.now += HEAD_START;
         assert_eq!(node.meet(address, Stranger, Role::Server, label), stays, "{address} with {label}");
         assert_eq!(node.saved(), [expected], "{address} with {label}");
     }
+}
+
+#[test]
+fn place_becomes_the_home_before_a_stranger_on_a_switch_is_judged() {
+    let mut node = Node::at(&[&format!("place {OFFICE}")], &["10.0.5.10/24"]);
+    assert_eq!(node.admit("10.0.5.66", Stranger), Away);
+    assert_eq!(node.saved(), [OFFICE]);
 }
