@@ -25,6 +25,7 @@
 //! | under 20 columns or 5 rows | any | `TooSmall`: a request to enlarge the window |
 //! | any | `--present`, at the prompt or in a guess | `Presentation`: a caption and one diagram |
 //! | *large*: at least 80×20 | a caption is about one pane, and the window is under 110 columns or under 30 rows | `Picture`: that pane alone |
+//! | large | the zoomed Queries pane is too small for the chart, but the window is not | `BareChart`: the chart above the prompt |
 //! | large | any other | `Stacked`; a page or a zoomed pane covers the body |
 //! | *wide and short*: at least 110×12, without `--present` | F6 to F8, a zoomed pane, or a page that no caption is about | `FullWidth`: that pane or page alone |
 //! | wide and short | a caption, unless the user is browsing the peers or the buckets | `CaptionColumn`: the caption left, its picture right |
@@ -73,8 +74,9 @@ use ratatui::{
     text::{Line, Span},
 };
 
-use crate::ui::{Page, Ui};
+use crate::ui::{Page, Pane, Ui};
 use chrome::{card, console, footer, header, notices, overlay::Overlay, presentation, tabs};
+use panes::queries::chart::Chart;
 use widgets::{
     areas::{self, Areas, Heights, PaneAreas},
     ascii,
@@ -117,6 +119,7 @@ fn choose_layout(window: Rect, scene: &Scene) -> Layout {
         WindowClass::TooSmall => Arrangement::TooSmall,
         _ if presentation::is_shown(ui) => Arrangement::Presentation,
         WindowClass::Large if picture.is_some() => Arrangement::Picture,
+        WindowClass::Large if is_chart_zoomed(ui) && Chart::needs_whole_window(window, scene) => Arrangement::BareChart,
         WindowClass::Large => Arrangement::Stacked,
         WindowClass::WideAndShort if is_body_covered(ui) && !is_page_a_picture(scene) => Arrangement::FullWidth,
         WindowClass::WideAndShort if card::has_caption(scene) && !panes::is_list_browsed(scene) => {
@@ -133,6 +136,7 @@ fn draw_main_screen(canvas: &mut Canvas, window: Rect, scene: &Scene) {
         Arrangement::TooSmall => header::draw_too_small(canvas, window, scene),
         Arrangement::Presentation => draw_presentation(canvas, window, scene),
         Arrangement::Picture => draw_enlarged_picture(canvas, window, scene),
+        Arrangement::BareChart => draw_bare_chart(canvas, window, scene),
         Arrangement::Stacked => draw_stacked(canvas, window, scene),
         Arrangement::FullWidth => draw_full_width(canvas, window, scene),
         Arrangement::CaptionColumn => draw_caption_column(canvas, window, scene),
@@ -153,6 +157,13 @@ fn draw_enlarged_picture(canvas: &mut Canvas, window: Rect, scene: &Scene) {
     let heights = measure(window, scene, notices::height_below_picture(scene, window.width - 2));
     canvas.rows_for_long_result = rows_for_long_result(window, heights, Areas::picture);
     draw_single_body(canvas, &Areas::picture(window, heights), scene);
+}
+
+fn draw_bare_chart(canvas: &mut Canvas, window: Rect, scene: &Scene) {
+    let notice = notices::height_below_picture(scene, window.width - 2).max(1);
+    let areas = Areas::picture(window, Heights { notice, ..Heights::default() });
+    panes::queries::draw_bare(canvas, areas.body, scene);
+    draw_bottom(canvas, &areas, Overlay::at_bottom(scene, window, window.height / 2), scene);
 }
 
 fn draw_stacked(canvas: &mut Canvas, window: Rect, scene: &Scene) {
@@ -284,6 +295,10 @@ fn warn_of_short_window(canvas: &mut Canvas, area: Rect, scene: &Scene) -> Rect 
 /// Returns whether a page or a single pane takes the place of the three panes.
 fn is_body_covered(ui: &Ui) -> bool {
     ui.top_page().is_some() || ui.is_zoomed() || ui.pane().is_full_screen()
+}
+
+fn is_chart_zoomed(ui: &Ui) -> bool {
+    ui.is_zoomed() && ui.pane() == Pane::Queries && ui.focus().is_at_prompt() && ui.top_page().is_none()
 }
 
 /// Draws the open page, or else the current pane.

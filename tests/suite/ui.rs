@@ -4,3 +4,9 @@ mod event_loop;
 mod pty;
 mod random_events;
 mod screens;
+
+use proptest::{prelude::ProptestConfig, test_runner::RngSeed};
+
+fn seeded_config(cases: u32) -> ProptestConfig {
+    ProptestConfig { cases, failure_persistence: None, rng_seed: RngSeed::Fixed(62), ..ProptestConfig::default() }
+}

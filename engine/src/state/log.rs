@@ -1,7 +1,7 @@
 //! One log of what has happened, in the order of time. The chart only draws it.
 //!
-//! An entry is added when something begins, and completed when its result is known. In a demo network, the log passes
-//! from each selected node to the next.
+//! An entry is added when something begins. That of a request only refers to its query, which knows the result. In a
+//! demo network, the log passes from each selected node to the next.
 
 mod copies;
 mod demo;
@@ -16,24 +16,26 @@ pub use copies::{CopyChange, CopyChangeKind};
 pub use demo::{DemoChange, DemoChangeKind};
 pub use groups::Group;
 pub use received::{Received, ReceivedValue};
-pub use sent::{Request, Response, Stage};
 pub use turnover::{Turnover, TurnoverKind};
 
 use std::{
     collections::{BTreeMap, VecDeque},
+    iter,
     sync::Arc,
     time::Duration,
 };
 
-use super::{Query, push_bounded};
+use super::{Query, push_bounded, queries::query::RequestId};
 use crate::{
-    dht::{PeerId, QueryId, Timestamp},
+    dht::{Key, PeerId, QueryId, Timestamp},
     event::NetworkFaults,
 };
 use copies::ToldCopies;
 
 /// This is enough for the last few dozen queries, or for the loss of a whole routing table.
 const MAX_ENTRIES: usize = 2_000;
+/// The requests of peers have a limit of their own, so that a flood of them pushes nothing else out.
+const MAX_RECEIVED: usize = 1_000;
 /// Entries that follow each other within this time can belong together.
 const MAX_GAP: Duration = Duration::from_secs(5);
 
@@ -43,13 +45,15 @@ pub struct Entry {
     /// The node that was observed at the time.
     pub node: PeerId,
     pub kind: EntryKind,
+    /// The order among entries of the same time.
+    number: u64,
 }
 
 #[derive(Clone, PartialEq, Debug)]
 pub enum EntryKind {
     /// A query has started, or a routine one has failed.
     Query(QueryRef),
-    Request(Request),
+    Request(QueryRef, RequestId),
     Received(Received),
     Turnover(Turnover),
     Copy(CopyChange),
@@ -66,7 +70,7 @@ pub struct QueryRef {
 impl Entry {
     fn query(&self) -> Option<QueryRef> {
         match &self.kind {
-            EntryKind::Query(query) | EntryKind::Request(Request { query, .. }) => Some(*query),
+            EntryKind::Query(query) | EntryKind::Request(query, _) => Some(*query),
             _ => None,
         }
     }
@@ -78,8 +82,12 @@ impl Entry {
 
 #[derive(Clone, Debug)]
 pub struct Log {
-    /// The entries, oldest first. Clones of the state share them.
+    /// The entries other than `received`, oldest first. Clones of the state share them.
     entries: VecDeque<Arc<Entry>>,
+    received: VecDeque<Arc<Entry>>,
+    entry_count: u64,
+    /// The keys that have changed hands since the last handover was logged.
+    handed_keys: Vec<Key>,
     /// The node that is observed now.
     node: PeerId,
     /// How many nodes were selected before it.
@@ -98,6 +106,9 @@ impl Log {
     pub(super) fn new(node: PeerId) -> Self {
         Self {
             entries: VecDeque::new(),
+            received: VecDeque::new(),
+            entry_count: 0,
+            handed_keys: Vec::new(),
             node,
             selection: 0,
             earlier_queries: BTreeMap::new(),
@@ -108,13 +119,20 @@ impl Log {
         }
     }
 
-    pub fn newest_first(&self) -> impl DoubleEndedIterator<Item = &Entry> + ExactSizeIterator + Clone {
-        self.entries.iter().rev().map(Arc::as_ref)
+    pub fn newest_first(&self) -> impl Iterator<Item = &Entry> {
+        let order = |entry: &&Arc<Entry>| (entry.at, entry.number);
+        let mut entries = self.entries.iter().rev().peekable();
+        let mut received = self.received.iter().rev().peekable();
+        let newest = iter::from_fn(move || {
+            if entries.peek().map(order) > received.peek().map(order) { entries.next() } else { received.next() }
+        });
+        newest.map(Arc::as_ref)
     }
 
-    /// Returns the entries of the node that is observed now, newest first.
-    fn own_entries(&self) -> impl Iterator<Item = &Entry> + Clone {
-        self.newest_first().filter(|entry| entry.node == self.node)
+    /// Returns those of `entries` that belong to the node that is observed now, newest first.
+    fn own<'a>(&self, entries: &'a VecDeque<Arc<Entry>>) -> impl Iterator<Item = &'a Entry> + Clone + use<'a> {
+        let node = self.node;
+        entries.iter().rev().map(Arc::as_ref).filter(move |entry| entry.node == node)
     }
 
     pub(super) fn on_session(&mut self, now: Timestamp) {
@@ -123,12 +141,16 @@ impl Log {
 
     /// Adds an entry. Only a snapshot tells of a time before that of the newest one.
     fn push(&mut self, at: Timestamp, kind: EntryKind) {
-        let entry = Arc::new(Entry { at, node: self.node, kind });
-        push_bounded(&mut self.entries, entry, MAX_ENTRIES);
+        let (entries, limit) = match kind {
+            EntryKind::Received(_) => (&mut self.received, MAX_RECEIVED),
+            _ => (&mut self.entries, MAX_ENTRIES),
+        };
+        self.entry_count += 1;
+        push_bounded(entries, Arc::new(Entry { at, node: self.node, kind, number: self.entry_count }), limit);
 
-        let mut index = self.entries.len() - 1;
-        while index > 0 && self.entries[index - 1].at > at {
-            self.entries.swap(index - 1, index);
+        let mut index = entries.len() - 1;
+        while index > 0 && entries[index - 1].at > at {
+            entries.swap(index - 1, index);
             index -= 1;
         }
     }
@@ -137,14 +159,14 @@ impl Log {
         &mut Arc::make_mut(&mut self.entries[index]).kind
     }
 
-    /// Returns the newest entry, if it is at most [`MAX_GAP`] old.
+    /// Returns the newest entry other than a peer's request, if it is at most [`MAX_GAP`] old.
     fn latest(&self, now: Timestamp) -> Option<&EntryKind> {
-        self.recent(now).next().map(|(_, entry)| &entry.kind)
+        recent(&self.entries, now).next().map(|(_, entry)| &entry.kind)
     }
+}
 
-    /// Returns the entries that are at most [`MAX_GAP`] old with their indices, newest first.
-    fn recent(&self, now: Timestamp) -> impl Iterator<Item = (usize, &Entry)> {
-        let entries = self.entries.iter().map(Arc::as_ref).enumerate().rev();
-        entries.take_while(move |(_, entry)| entry.is_recent(now))
-    }
+/// Returns the entries that are at most [`MAX_GAP`] old with their indices, newest first.
+fn recent(entries: &VecDeque<Arc<Entry>>, now: Timestamp) -> impl Iterator<Item = (usize, &Entry)> {
+    let entries = entries.iter().map(Arc::as_ref).enumerate().rev();
+    entries.take_while(move |(_, entry)| entry.is_recent(now))
 }

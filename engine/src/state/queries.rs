@@ -3,7 +3,7 @@
 pub mod keys;
 pub mod lookup;
 pub mod providers;
-pub(super) mod query;
+pub mod query;
 pub mod score;
 pub mod target;
 pub(super) mod typed_keys;
@@ -13,9 +13,9 @@ use std::{
     sync::Arc,
 };
 
-use super::{Peers, Query};
+use super::Query;
 use crate::{
-    dht::{Cause, Outcome, PeerId, QueryCall, QueryId, QueryReturn, Rpc, SessionInfo, Timestamp},
+    dht::{Cause, Outcome, PeerId, QueryCall, QueryId, QueryReturn, SessionInfo, Timestamp},
     event::CommandId,
 };
 use query::RequestTotals;
@@ -80,8 +80,7 @@ impl Queries {
         let Some(running) = self.running.get(&id) else {
             return self.finished.iter().find(|query| query.id == id).cloned();
         };
-        let outcome = Outcome { unseen: true, ..Outcome::default() };
-        Some(Arc::new(Query { finished: Some(end), outcome, ..running.clone() }))
+        Some(Arc::new(running.cut_short(end)))
     }
 
     pub(super) fn get_mut(&mut self, id: QueryId) -> Option<&mut Query> {
@@ -105,15 +104,6 @@ impl Queries {
         // A snapshot can reveal that a query which was assumed to have ended unobserved is still running.
         self.finished.retain(|finished| finished.id != query.id || !finished.outcome.unseen);
         self.running.insert(query.id, query);
-        true
-    }
-
-    /// Handles an outbound request or its result. Returns whether its query was found.
-    ///
-    /// `node_step` is the current step if the node is paused.
-    pub(super) fn on_rpc(&mut self, rpc: &Rpc, peers: &Peers, node_step: Option<u64>, now: Timestamp) -> bool {
-        let Some(query) = rpc.query.and_then(|id| self.get_mut(id)) else { return false };
-        query.on_rpc(rpc, peers, node_step, now);
         true
     }
 

@@ -1,6 +1,7 @@
 //! Statistics about requests: totals in both directions, the latest requests, and outbound response times.
 
 mod histogram;
+mod progress;
 mod sent;
 
 use std::{
@@ -9,51 +10,27 @@ use std::{
     time::Duration,
 };
 
-use super::{HashMap, push_bounded, rank_by_count, time_series::TimeSeries};
-use crate::dht::{
-    Direction, Failure, Key, MAX_LAST, PeerId, Phase, QueryId, Reply, Request, Requests, Rpc, RpcKind, Timestamp,
+use super::{push_bounded, rank_by_count, time_series::TimeSeries};
+use crate::{
+    dht::{Direction, Failure, Key, MAX_LAST, PeerId, Phase, Reply, Request, Requests, Rpc, RpcKind, Timestamp},
+    event::StoreOutcome,
 };
 
 pub use histogram::Histogram;
-pub use sent::{SentRequest, SentRequests, SentStatus};
+pub use progress::{Progress, SentStatus};
+pub(super) use sent::Transition;
+pub use sent::{SentRequest, SentRequests};
 
 /// The number of inbound requests to list. Older ones are only counted.
 const MAX_LISTED: usize = 1_000;
 /// The number of timing samples to retain per kind of request.
 const MAX_SAMPLES: usize = 1_000;
-/// The limit on tracked pending requests. It exceeds what all running queries can have in flight.
-const MAX_PENDING: usize = 20_000;
 
 /// The number of seconds for which request rates are retained.
 pub const RATE_HISTORY_SECS: usize = 120;
 
 /// One value for each [`RpcKind`].
 type PerKind<T> = [T; RpcKind::ALL.len()];
-
-/// Identifies a pending outbound request.
-#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
-struct PendingKey {
-    query: Option<QueryId>,
-    peer: PeerId,
-    kind: RpcKind,
-}
-
-#[derive(Clone, Copy, Debug)]
-enum PendingRequest {
-    /// The request is waiting for a connection.
-    Dialing { dialed_at: Timestamp },
-    /// The request is waiting for its response. `dialed_at` is set if a connection had to be opened first.
-    Sent { dialed_at: Option<Timestamp>, sent_at: Timestamp },
-}
-
-impl PendingRequest {
-    fn dialed_at(self) -> Option<Timestamp> {
-        match self {
-            Self::Dialing { dialed_at } => Some(dialed_at),
-            Self::Sent { dialed_at, .. } => dialed_at,
-        }
-    }
-}
 
 /// A request from another peer.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -67,6 +44,8 @@ pub struct ReceivedRequest {
     pub key: Option<Key>,
     /// The response. Some recordings do not contain it.
     pub reply: Option<Reply>,
+    /// What the store has done with a value, once it has reported that.
+    pub outcome: Option<StoreOutcome>,
 }
 
 /// How long an outbound request took.
@@ -122,7 +101,6 @@ pub struct RequestLog {
     sent_totals: PerKind<u64>,
     /// The latest inbound requests, oldest first.
     inbound: VecDeque<ReceivedRequest>,
-    pending: HashMap<PendingKey, PendingRequest>,
     /// The timings of the latest outbound requests that got a response.
     timing_samples: PerKind<VecDeque<RequestTiming>>,
     /// The response times of all outbound requests.
@@ -146,18 +124,7 @@ pub struct RequestLog {
 }
 
 impl RequestLog {
-    /// Records an RPC event. Returns whether the event was the sending or the receipt of a request.
-    pub(super) fn record(&mut self, rpc: &Rpc, now: Timestamp) -> bool {
-        let is_request = matches!(rpc.phase, Phase::Asked { .. });
-        match rpc.direction {
-            Direction::In if is_request => self.on_inbound_request(rpc, now),
-            Direction::In => {}
-            Direction::Out => self.on_outbound_event(rpc, now),
-        }
-        is_request
-    }
-
-    fn on_inbound_request(&mut self, rpc: &Rpc, now: Timestamp) {
+    pub(super) fn on_inbound_request(&mut self, rpc: &Rpc, now: Timestamp) {
         increment(&mut self.received_totals[rpc.kind as usize]);
         self.activity.current_mut(now).received[rpc.kind as usize] += 1;
         self.rates.current_mut(now).received += 1;
@@ -169,48 +136,34 @@ impl RequestLog {
             kind: rpc.kind,
             key: rpc.key.clone(),
             reply: rpc.reply,
+            outcome: None,
         };
         push_bounded(&mut self.inbound, request, MAX_LISTED);
     }
 
-    fn on_outbound_event(&mut self, rpc: &Rpc, now: Timestamp) {
-        let key = PendingKey { query: rpc.query, peer: rpc.peer, kind: rpc.kind };
+    /// Advances an outbound request, and counts what has become of it.
+    pub(super) fn on_outbound_event(&mut self, rpc: &Rpc, now: Timestamp) -> Transition {
+        let transition = self.outbound.record(rpc, now);
+        let was_dialing = transition.was == Some(SentStatus::Dialing);
         let kind_index = rpc.kind as usize;
-        self.outbound.record(rpc, now);
         match &rpc.phase {
-            Phase::Dialing => {
-                increment(&mut self.unsent_totals[kind_index]);
-                self.track_pending(key, PendingRequest::Dialing { dialed_at: now });
+            Phase::Dialing | Phase::NotSent if transition.is_new => increment(&mut self.unsent_totals[kind_index]),
+            // A request whose connection has closed is sent again after a dial. It counts only once.
+            Phase::Asked { .. } if was_dialing || transition.is_new => {
+                increment(&mut self.sent_totals[kind_index]);
+                increment(&mut self.observed_sent[kind_index]);
+                self.activity.current_mut(now).sent[kind_index] += 1;
+                self.rates.current_mut(now).sent += 1;
+                self.unsent_totals[kind_index] = self.unsent_totals[kind_index].saturating_sub(was_dialing.into());
             }
-            Phase::Asked { after_dial } => {
-                let previous = self.pending.remove(&key);
-                let was_dialing = matches!(previous, Some(PendingRequest::Dialing { .. }));
-                let dialed_at = previous.and_then(PendingRequest::dialed_at);
-                // A request whose connection has closed is sent again after a dial. It counts only once.
-                if was_dialing || !after_dial {
-                    increment(&mut self.sent_totals[kind_index]);
-                    increment(&mut self.observed_sent[kind_index]);
-                    self.activity.current_mut(now).sent[kind_index] += 1;
-                    self.rates.current_mut(now).sent += 1;
-                }
-                if was_dialing {
-                    self.unsent_totals[kind_index] = self.unsent_totals[kind_index].saturating_sub(1);
-                }
-                // `ADD_PROVIDER` is the only request that has no response.
-                if rpc.kind != RpcKind::AddProvider {
-                    self.track_pending(key, PendingRequest::Sent { dialed_at, sent_at: now });
-                }
-            }
-            Phase::Answered { .. } => {
-                if let Some(PendingRequest::Sent { dialed_at, sent_at }) = self.pending.remove(&key) {
-                    let connect = dialed_at.map(|dialed_at| sent_at.since(dialed_at));
-                    let timing = RequestTiming { connect, request: now.since(sent_at) };
-                    push_bounded(&mut self.timing_samples[kind_index], timing, MAX_SAMPLES);
-                    self.round_trips[kind_index].record(timing.request);
-                }
+            Phase::Answered { .. } if transition.was == Some(SentStatus::Waiting) => {
+                let progress = &transition.progress;
+                let timing = RequestTiming { connect: progress.connect_time(), request: progress.time_until(now) };
+                push_bounded(&mut self.timing_samples[kind_index], timing, MAX_SAMPLES);
+                self.round_trips[kind_index].record(timing.request);
             }
             Phase::Failed { failure } => {
-                if let Some(PendingRequest::Dialing { .. }) = self.pending.remove(&key) {
+                if was_dialing {
                     increment(&mut self.dial_failures[kind_index]);
                 }
                 let new_cause = || FailureCause { example: failure.clone(), count: 0 };
@@ -219,20 +172,17 @@ impl RequestLog {
                 self.rates.current_mut(now).failed += 1;
                 self.activity.current_mut(now).failed += 1;
             }
-            Phase::NotSent => {
-                if self.pending.remove(&key).is_none() {
-                    increment(&mut self.unsent_totals[kind_index]);
-                }
-            }
+            _ => {}
         }
+        transition
     }
 
-    fn track_pending(&mut self, key: PendingKey, request: PendingRequest) {
-        if self.pending.len() >= MAX_PENDING {
-            // With this many pending requests, most of them will never get a response.
-            self.pending.clear();
+    /// Records what the store has done with the value of an inbound `PUT_VALUE`, which its response does not tell.
+    pub(super) fn set_outcome(&mut self, number: u64, outcome: StoreOutcome) {
+        let index = self.inbound.partition_point(|request| request.number < number);
+        if let Some(request) = self.inbound.get_mut(index).filter(|request| request.number == number) {
+            request.outcome = Some(outcome);
         }
-        self.pending.insert(key, request);
     }
 
     /// Records how long a peer took to identify itself after connecting.
@@ -271,6 +221,7 @@ impl RequestLog {
                 kind: request.kind,
                 key: request.key.clone(),
                 reply: request.reply,
+                outcome: None,
             };
             added.push(request.clone());
             push_bounded(&mut self.inbound, request, MAX_LISTED);

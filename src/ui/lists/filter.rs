@@ -214,7 +214,7 @@ impl<'a> Term<'a> {
     fn matches_request(&self, request: ListedRequest, now: Timestamp) -> bool {
         let outcome = match request {
             ListedRequest::In(request) => request.reply.map(Reply::word),
-            ListedRequest::Out(request) => matches!(request.status, SentStatus::Failed(_)).then_some("failed"),
+            ListedRequest::Out(request) => matches!(request.progress.status, SentStatus::Failed(_)).then_some("failed"),
         };
         self.matches_own_words(request.kind().word())
             || outcome.is_some_and(|word| self.matches_own_words(word))

@@ -7,9 +7,11 @@ use strum::VariantArray;
 use super::rows::Row;
 use kadscope_engine::{
     dht::{Key, PeerId, Reply, RpcKind, Timestamp},
+    event::StoreOutcome,
     format::pluralize,
     state::{
         RequestLog, State,
+        queries::query::StoreResult,
         requests::{ReceivedRequest, SentRequest, SentStatus},
     },
 };
@@ -67,7 +69,7 @@ impl<'a> ListedRequest<'a> {
     pub fn at(self) -> Timestamp {
         match self {
             Self::In(request) => request.at,
-            Self::Out(request) => request.at,
+            Self::Out(request) => request.progress.started_at,
         }
     }
 
@@ -96,16 +98,23 @@ impl<'a> ListedRequest<'a> {
     pub(crate) fn result(self, state: &State, now: Timestamp) -> (String, ResultKind) {
         let request = match self {
             Self::In(request) if returns_own_value(state, request) => return ("kept yours".into(), ResultKind::Void),
+            Self::In(&ReceivedRequest { outcome: Some(outcome), .. }) => return describe_outcome(outcome),
             Self::In(request) => return request.reply.map_or((String::new(), ResultKind::Void), describe_reply),
             Self::Out(request) => request,
         };
 
-        match &request.status {
-            SentStatus::Dialing | SentStatus::Waiting { .. } if now.since(request.at) > MAX_WAIT => {
+        if request.kind == RpcKind::PutValue
+            && let Some(query) = request.query.and_then(|id| state.queries.get(id))
+            && let Some(finding) = query.store_result(&request.peer).as_ref().and_then(describe_finding)
+        {
+            return finding;
+        }
+        match &request.progress.status {
+            SentStatus::Dialing | SentStatus::Waiting if now.since(self.at()) > MAX_WAIT => {
                 ("no result".into(), ResultKind::Void)
             }
             SentStatus::Dialing => ("connecting".into(), ResultKind::Open),
-            SentStatus::Waiting { .. } => ("waiting".into(), ResultKind::Open),
+            SentStatus::Waiting => ("waiting".into(), ResultKind::Open),
             SentStatus::Announced => ("announced".into(), ResultKind::Record),
             SentStatus::Responded { .. } if request.kind == RpcKind::PutValue => {
                 ("acknowledged".into(), ResultKind::Record)
@@ -132,6 +141,28 @@ pub(crate) enum ResultKind {
     /// The request had no effect.
     Void,
     Failed,
+}
+
+/// Describes what a query knows about its value at a peer, if that is more than the response has told.
+fn describe_finding(result: &StoreResult) -> Option<(String, ResultKind)> {
+    let (words, kind) = match result {
+        StoreResult::Stored => ("stored", ResultKind::Record),
+        StoreResult::Unconfirmed => ("unconfirmed", ResultKind::Void),
+        StoreResult::KeptOther => ("kept another", ResultKind::Void),
+        StoreResult::Declined => ("declined", ResultKind::Failed),
+        _ => return None,
+    };
+    Some((words.into(), kind))
+}
+
+fn describe_outcome(outcome: StoreOutcome) -> (String, ResultKind) {
+    let (words, kind) = match outcome {
+        StoreOutcome::Stored | StoreOutcome::Replaced | StoreOutcome::Held => ("stored", ResultKind::Record),
+        StoreOutcome::KeptOwn => ("kept yours", ResultKind::Void),
+        StoreOutcome::KeptOther => ("kept another", ResultKind::Void),
+        StoreOutcome::Declined => ("declined", ResultKind::Failed),
+    };
+    (words.into(), kind)
 }
 
 fn describe_reply(reply: Reply) -> (String, ResultKind) {

@@ -41,7 +41,7 @@ impl TurnoverLine {
 
         let is_shown = |entry: &&Turnover| now.since(entry.at) < SHOWN_FOR && !ui.has_cleared(entry.at);
         let mut entries = state.log.turnover().take_while(is_shown).filter(|entry| !entry.kind.is_handover());
-        let &Turnover { at, peer, kind } = entries.next()?;
+        let &Turnover { at, peer, kind, .. } = entries.next()?;
         let alike = entries.take_while(|entry| entry.kind == kind && at.since(entry.at) < MERGE_WINDOW);
         let peers = std::iter::once(peer).chain(alike.map(|entry| entry.peer)).collect();
         Some(Self { at, kind, peers })

@@ -71,12 +71,12 @@ pub(crate) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene, detail: Optio
         }
         None => draw_contents(canvas, inside, scene),
     };
-    if canvas.drawn.chart == ChartStatus::Absent && !has_detail && Chart::fits_if_zoomed(canvas, padded(inside), scene)
-    {
+    if canvas.drawn.chart == ChartStatus::Absent && !has_detail && Chart::fits_if_zoomed(canvas, scene) {
         canvas.drawn.chart = ChartStatus::NeedsZoom;
     }
 
-    let hint = border_hint(canvas, area, scene);
+    let offers_tree = !has_detail && lacks_tree(canvas, inside, scene);
+    let hint = border_hint(canvas, area, scene, offers_tree);
     let hint_width = hint.as_ref().map_or(0, |hint| to_u16(hint.width()) + 3);
     frame::draw_legend(canvas, Rect { width: area.width.saturating_sub(hint_width), ..area }, scene, &legend, overflow);
     if let Some(hint) = hint {
@@ -84,18 +84,50 @@ pub(crate) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene, detail: Optio
     }
 }
 
-/// Returns the key that leads from the chart to the lookup, or the other way.
-fn border_hint(canvas: &Canvas, area: Rect, scene: &Scene) -> Option<Line<'static>> {
-    let lookup_key = || format!("F{} ", View::Pane(Pane::Queries).function_key());
+/// Draws the chart without a frame, above its legend.
+pub(crate) fn draw_bare(canvas: &mut Canvas, area: Rect, scene: &Scene) {
+    let (contents, last_row) = split_top(area, area.height.saturating_sub(1));
+    let legend = match Chart::new(canvas, padded(contents), scene) {
+        Some(chart) => chart.draw(canvas, padded(contents)),
+        None => draw_contents(canvas, contents, scene).0,
+    };
+    legend.register(canvas, contents);
+
+    let hint = format_hint(scene, "+", "all panes");
+    let width = usize::from(padded(last_row).width).saturating_sub(hint.width() + 2);
+    canvas.render_widget(legend.to_line(scene, width), last_row);
+    canvas.render_widget(hint.right_aligned(), padded(last_row));
+}
+
+/// Returns whether a lookup stands without a tree, although nobody has asked for that.
+fn lacks_tree(canvas: &Canvas, inside: Rect, scene: &Scene) -> bool {
+    canvas.drawn.queries_figure == QueriesFigure::Lookup
+        && !chart::needs_lookup(scene)
+        && scene.ui.followed_query(scene.state).is_some()
+        && !scene.state.is_alone()
+        && lookup_map::lookup_height(scene, inside, canvas.frame.area()) >= inside.height
+}
+
+/// Returns the key that leads from the chart to the lookup, or from that to the chart or a tree.
+fn border_hint(canvas: &Canvas, area: Rect, scene: &Scene, offers_tree: bool) -> Option<Line<'static>> {
+    let key_of = |pane: Pane| format!("F{}", View::Pane(pane).function_key());
     let (key, purpose) = match canvas.drawn.chart {
         _ if !frame::is_framed(canvas, area) || scene.hides.controls => return None,
+        ChartStatus::Absent if offers_tree => (key_of(Pane::Nodes), "tree"),
         ChartStatus::Absent => return None,
-        ChartStatus::NeedsZoom => ("+ ".to_owned(), "chart"),
+        ChartStatus::NeedsZoom => ("+".to_owned(), "chart"),
         ChartStatus::Shown { .. } if scene.ui.followed_query(scene.state).is_none() => return None,
-        ChartStatus::Shown { .. } if area.width < MIN_WIDTH_FOR_LONG_HINT => (lookup_key(), "details"),
-        ChartStatus::Shown { .. } => (lookup_key(), "one lookup in detail"),
+        ChartStatus::Shown { .. } if area.width < MIN_WIDTH_FOR_LONG_HINT => (key_of(Pane::Queries), "details"),
+        ChartStatus::Shown { .. } => (key_of(Pane::Queries), "one lookup in detail"),
     };
-    Some(Line::from(vec![Span::styled(key, scene.theme.strong_accent), Span::styled(purpose, scene.theme.quiet)]))
+    Some(format_hint(scene, &key, purpose))
+}
+
+fn format_hint(scene: &Scene, key: &str, purpose: &'static str) -> Line<'static> {
+    Line::from(vec![
+        Span::styled(format!("{key} "), scene.theme.strong_accent),
+        Span::styled(purpose, scene.theme.quiet),
+    ])
 }
 
 fn title(scene: &Scene, inside: Rect, has_detail: bool, has_chart: bool) -> Vec<Part> {

@@ -41,6 +41,7 @@ pub(crate) enum Arrangement {
     TooSmall,
     Presentation,
     Picture,
+    BareChart,
     Stacked,
     FullWidth,
     CaptionColumn,

@@ -60,8 +60,10 @@ pub(crate) fn columns<'a>(scene: &'a Scene<'a>, listing: Listing) -> Columns<'a,
             super::line::truncate(result(scene, *request).into(), width)
         })
         .with(Column::number("response").expendability(5).only_if(has_times), move |request, _| match request {
-            ListedRequest::Out(SentRequest { status: SentStatus::Responded { response_time, .. }, .. }) => {
-                Some(Line::styled(text::format_short_duration(*response_time), theme.quiet))
+            ListedRequest::Out(SentRequest { progress, .. })
+                if matches!(progress.status, SentStatus::Responded { .. }) =>
+            {
+                Some(Line::styled(text::format_short_duration(progress.time()?), theme.quiet))
             }
             _ => None,
         })

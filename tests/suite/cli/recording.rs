@@ -253,7 +253,11 @@ fn assert_same_state(expected: &State, actual: &State) {
     }
     assert_eq!(expected_lines.len(), actual_lines.len());
 
-    let without_lookups = |query: &Query| format!("{:?}", Query { lookups: Vec::new(), ..query.clone() });
+    let without_lookups = |query: &Query| {
+        let mut query = query.clone();
+        query.lookups.clear();
+        format!("{query:?}")
+    };
     assert_eq!(expected.queries.len(), actual.queries.len());
     for (expected, actual) in expected.queries.iter().zip(actual.queries.iter()) {
         assert_eq!(expected.lookups, actual.lookups, "{}", expected.id);

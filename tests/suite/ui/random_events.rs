@@ -17,9 +17,10 @@ use kadscope_engine::{
     state::{DemoNetwork, PeerStatus, State},
     testing::query_started,
 };
-use proptest::{collection::vec, prelude::*, test_runner::RngSeed};
+use proptest::{collection::vec, prelude::*};
 use ratatui::{Terminal, backend::TestBackend, buffer::Buffer};
 
+use super::seeded_config;
 use crate::common::{events::RandomEventGenerator, fixed_peer_id};
 
 /// The number of distinct peers. It is small so that many events refer to the same peer.
@@ -122,10 +123,6 @@ fn check_state_and_screen(events: Vec<Event>) -> Result<(), TestCaseError> {
         prop_assert_eq!(state.queries.iter().count(), state.queries.len());
     }
     Ok(())
-}
-
-fn seeded_config(cases: u32) -> ProptestConfig {
-    ProptestConfig { cases, failure_persistence: None, rng_seed: RngSeed::Fixed(62), ..ProptestConfig::default() }
 }
 
 proptest! {

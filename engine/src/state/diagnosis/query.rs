@@ -1,18 +1,19 @@
 //! Finds out why a query failed, or what it spent its time waiting for.
 //!
-//! The lookup diagram shows the whole diagnosis. A query's result uses only the delay and the program's fault.
+//! The lookup diagram shows the whole diagnosis. A query's result uses the delay, the reason for a refusal and the
+//! program's fault.
 
 use std::time::Duration;
 
 use super::program::ExpiryReport;
 use crate::{
     dht::{Failure, Kind, MAX_REPORTED_VALUE, PEER_TIMEOUT, PeerId, Timestamp},
-    event::{StoreCheck, verdict::OutcomeCode},
+    event::verdict::OutcomeCode,
     state::{
         Lookup, Peer, Query, State,
         queries::{
-            lookup::{LookupEnd, LookupPeer, PeerStage, StoreStatus},
-            query::ProgramFault,
+            lookup::{LookupEnd, LookupPeer, PeerStage},
+            query::{ProgramFault, StoreResult},
         },
         rank_by_count,
     },
@@ -55,6 +56,18 @@ pub enum FailureCause {
     },
 }
 
+/// The likely reason why peers that were sent a value do not hold it.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum Refusal {
+    /// They hold a value that may have been put at the same time.
+    Race,
+    /// Another implementation never replaces a value, or ranks the old one higher.
+    KeepsExisting,
+    /// A kadscope peer has no room.
+    Full,
+    FullOrInvalid,
+}
+
 /// The fault of a demo network that has kept all peers from responding.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Silence {
@@ -89,11 +102,11 @@ impl State {
         if let Some(fault) = query.program_fault {
             return Some(FailureCause::Program(fault));
         }
-        let lookup = query.lookup()?;
-        let recipients: Vec<PeerId> =
-            lookup.peers.values().filter(|peer| peer.store_status.is_some()).map(|peer| peer.id).collect();
+        // What was not seen is no cause.
+        let lookup = query.lookup().filter(|_| !query.outcome.unseen)?;
+        let recipients: Vec<PeerId> = query.store_results().map(|(peer, _)| peer).collect();
         if !recipients.is_empty() {
-            return self.find_unconfirmed_stores(query, recipients).or_else(|| find_failed_stores(query, lookup));
+            return self.find_unconfirmed_stores(query, recipients).or_else(|| find_failed_stores(query));
         }
         if lookup.closest_responders().next().is_none() {
             return Some(FailureCause::NoResponse(explain_silence(query, lookup)));
@@ -102,8 +115,27 @@ impl State {
         if is_search && lookup.peers.values().all(|peer| !peer.has_record) { explain_miss(query, lookup) } else { None }
     }
 
+    /// Finds out why the recipients of a value do not hold it, if some are known not to.
+    pub fn diagnose_refusal(&self, query: &Query) -> Option<Refusal> {
+        let reasons = query.store_results().filter_map(|(peer, result)| {
+            let is_kadscope = query.has_receipt(&peer) || self.peers.get(&peer).is_some_and(Peer::is_kadscope);
+            match (result, query.acknowledged_by.contains(&peer)) {
+                (StoreResult::KeptOther, true) => Some(Refusal::Race),
+                // A kadscope peer acknowledges whatever it has room for.
+                (StoreResult::KeptOther | StoreResult::Declined, _) if is_kadscope => Some(Refusal::Full),
+                (StoreResult::KeptOther, false) => Some(Refusal::KeepsExisting),
+                (StoreResult::Declined | StoreResult::Failed(Failure::Reset), _) => Some(Refusal::FullOrInvalid),
+                _ => None,
+            }
+        });
+        reasons.reduce(|first, second| if first == second { first } else { Refusal::FullOrInvalid })
+    }
+
     /// Finds the peers that delay a query at the time `now`, or that have delayed it.
     pub fn diagnose_delay(&self, query: &Query, lookup: &Lookup, now: Timestamp) -> Option<Delay> {
+        if query.outcome.unseen {
+            return None;
+        }
         let Some(breakdown) = lookup.time_breakdown() else { return find_overdue_peers(lookup, now) };
         if !lookup.left_behind.is_empty() {
             let peers = self.slow_peers(lookup);
@@ -148,7 +180,7 @@ impl State {
     /// Returns whether a value beyond libp2p-kad's limit was sent, and no peer has acknowledged it.
     fn is_value_oversized(&self, query: &Query) -> bool {
         let was_sent = query.store_requests > 0 || (query.finished_before_attach() && query.failures > 0);
-        if query.kind.is_provide() || !query.kind.stores() || !was_sent || !query.stored_at.is_empty() {
+        if query.kind.is_provide() || !query.kind.stores() || !was_sent || !query.acknowledged_by.is_empty() {
             return false;
         }
         // The message contains the key twice.
@@ -167,18 +199,21 @@ impl State {
         if recipients.iter().all(|peer| self.peers.get(peer).is_some_and(Peer::has_left)) {
             return Some(FailureCause::Unconfirmed { departed: recipients });
         }
-        (!query.stored_at.is_empty()).then(|| FailureCause::Unconfirmed { departed: Vec::new() })
+        (!query.acknowledged_by.is_empty()).then(|| FailureCause::Unconfirmed { departed: Vec::new() })
     }
 }
 
 /// Finds the most common failure if every store has failed, unless a check has since shown what the peers did.
-fn find_failed_stores(query: &Query, lookup: &Lookup) -> Option<FailureCause> {
-    let is_checked = query.store_checks.iter().flatten().any(|(_, check)| *check != StoreCheck::Unknown);
-    if !query.stored_at.is_empty() || is_checked {
-        return None;
+fn find_failed_stores(query: &Query) -> Option<FailureCause> {
+    let mut failures = Vec::new();
+    for (_, result) in query.store_results() {
+        match result {
+            StoreResult::Failed(failure) => failures.push(failure),
+            StoreResult::Pending | StoreResult::NotSent | StoreResult::AcknowledgedLate => {}
+            _ => return None,
+        }
     }
-    let failed = lookup.peers.values().filter(|peer| peer.store_status == Some(StoreStatus::Failed));
-    let ranking = rank_by_count(failed.filter_map(|peer| Some((peer.failure.as_ref()?, 1))));
+    let ranking = rank_by_count(failures.iter().map(|failure| (failure, 1)));
     let (failure, count) = ranking.into_iter().next()?;
     Some(FailureCause::StoresFailed { failure: failure.clone(), count })
 }

@@ -123,8 +123,8 @@ fn append_sentence(text: &mut Message, sentence: Option<impl Into<Message>>) {
 /// Returns the preliminary verdict on a running query, once it has reached its quorum.
 pub(in crate::state) fn early_verdict(query: &Query) -> Option<Verdict> {
     match query.kind {
-        Kind::Put if query.stored_at.len() >= query.quorum_size => {
-            let mut text = opening(format!("acknowledged by {}", query.stored_at.len()));
+        Kind::Put if query.acknowledged_by.len() >= query.quorum_size => {
+            let mut text = opening(format!("acknowledged by {}", query.acknowledged_by.len()));
             let pending = query.pending_stores();
             if pending > 0 {
                 let _ = write!(text, ", waiting for {pending} more");

@@ -5,7 +5,7 @@
 
 use std::collections::VecDeque;
 
-use super::{EntryKind, Log, ReceivedValue};
+use super::{EntryKind, Log, ReceivedValue, recent};
 use crate::{
     dht::{Digest, Key, PeerId, RecordOrigin, Stamp, StoredRecord, Timestamp, truncate_chars},
     event::{Arrival, Delivery, StoreOutcome},
@@ -116,7 +116,7 @@ impl Log {
                 if change.kind == CopyChangeKind::Updated && change.digest == Some(digest) && change.key == *key)
         };
         let updates: Vec<usize> =
-            self.recent(now).filter(|(_, entry)| is_update(&entry.kind)).map(|(index, _)| index).collect();
+            recent(&self.entries, now).filter(|(_, entry)| is_update(&entry.kind)).map(|(index, _)| index).collect();
         for index in updates {
             if let EntryKind::Copy(change) = self.kind_mut(index) {
                 change.kind = CopyChangeKind::GotNewest;
@@ -138,7 +138,7 @@ impl Log {
 impl State {
     /// Notes that an entry already shows that `node` holds a value, so that the watch adds none for it. If the watch has
     /// added one at or after `since`, that is removed.
-    pub(super) fn mark_copy_as_logged(&mut self, node: PeerId, key: &Key, digest: Digest, since: Timestamp) {
+    pub(in crate::state) fn mark_copy_as_logged(&mut self, node: PeerId, key: &Key, digest: Digest, since: Timestamp) {
         let slot = slot(node, key);
         let is_seen = self.key_watch.response(key, &node).is_some_and(|held| held.digest() == Some(digest));
         if is_seen {
@@ -173,22 +173,25 @@ impl State {
         {
             self.previews.insert_text(digest, preview.clone());
         }
+        // A publisher stores its value before its lookup, and this node before the version follows. So the watch can see
+        // a new value in both places long before this report.
+        let is_news = matches!(outcome, StoreOutcome::Stored | StoreOutcome::Replaced);
+        let since = if is_news { Timestamp::default() } else { now };
         if outcome.is_stored() {
-            self.mark_copy_as_logged(self.session.peer, key, digest, now);
+            self.mark_copy_as_logged(self.session.peer, key, digest, since);
         }
         if delivery == Delivery::Handover {
+            self.log.on_handed_over(key);
             return false;
         }
 
         if delivery == Delivery::Put {
-            // A publisher stores its value before its lookup, so the watch can see it there long before it arrives.
-            let is_news = matches!(outcome, StoreOutcome::Stored | StoreOutcome::Replaced);
-            self.mark_copy_as_logged(from, key, digest, if is_news { Timestamp::default() } else { now });
+            self.mark_copy_as_logged(from, key, digest, since);
             if is_news {
                 self.log.withdraw_update(key, digest, now);
             }
         }
-        self.log.on_put_reported(from, key, ReceivedValue { digest, preview, outcome }, now);
+        self.log_put_report(from, key, ReceivedValue { digest, preview, outcome }, now);
         true
     }
 
@@ -210,12 +213,7 @@ impl State {
                     StoreOutcome::Held
                 };
                 let preview = preview_if_plain(key, value);
-                self.log.on_put_reported(
-                    from,
-                    key,
-                    ReceivedValue { digest: Digest::new(value), preview, outcome },
-                    now,
-                );
+                self.log_put_report(from, key, ReceivedValue { digest: Digest::new(value), preview, outcome }, now);
             }
             _ => {}
         }

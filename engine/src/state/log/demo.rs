@@ -2,9 +2,9 @@
 
 use std::{collections::BTreeMap, sync::Arc};
 
-use super::{EntryKind, Log, Response};
+use super::{EntryKind, Log};
 use crate::{
-    command::{Command, Context, parse, parse_node_index},
+    command::{Command, parse_node_index},
     dht::{PeerId, Timestamp},
     event::{NetworkFaults, NodeIndex},
     state::Queries,
@@ -33,9 +33,9 @@ pub enum DemoChangeKind {
 }
 
 impl Log {
-    pub(in crate::state) fn on_command(&mut self, line: &str) {
-        let command = parse(line, Context::syntax_only());
-        self.has_demo_command |= !matches!(command, Ok(Command::Node(_) | Command::Session(_)));
+    /// `command` is `None` if it cannot be parsed without the network's names.
+    pub(in crate::state) fn on_command(&mut self, command: Option<&Command>) {
+        self.has_demo_command |= !matches!(command, Some(Command::Node(_) | Command::Session(_)));
     }
 
     /// Logs that a node has stopped or started. Nodes that do so one after another share an entry. During churn, such
@@ -80,14 +80,8 @@ impl Log {
     /// Returns the log with which `node` goes on. `queries` are those of the node that was selected until now.
     pub(in crate::state) fn passed_to(&self, node: PeerId, queries: &Queries) -> Self {
         let mut log = Self { node, selection: self.selection + 1, earlier_queries: BTreeMap::new(), ..self.clone() };
-        for (index, entry) in self.entries.iter().enumerate().rev() {
+        for entry in self.entries.iter().rev() {
             let Some(reference) = entry.query() else { continue };
-            if let EntryKind::Request(request) = &entry.kind
-                && request.response == Response::Awaited
-                && let EntryKind::Request(request) = log.kind_mut(index)
-            {
-                request.response = Response::Unknown;
-            }
             if log.earlier_queries.contains_key(&reference) {
                 continue;
             }

@@ -1,11 +1,11 @@
 //! Divides the log into groups of entries that share a title.
 
-use std::iter;
+use std::iter::{self, Peekable};
 
-use super::{Entry, EntryKind, QueryRef, Request, TurnoverKind};
+use super::{Entry, EntryKind, QueryRef, TurnoverKind};
 use crate::{
-    dht::{Direction, PeerId, Timestamp},
-    state::{Peer, Query, State},
+    dht::{Direction, Key, PeerId, Timestamp},
+    state::{Peer, Query, State, queries::query::RequestReport},
 };
 
 /// More requests in a row from one peer share a title.
@@ -36,29 +36,34 @@ impl<'a> Group<'a> {
 
     /// Returns whether this is a later part of a query, because something else has happened since its start.
     pub fn is_continued(&self) -> bool {
-        matches!(self.entries[0].kind, EntryKind::Request(_))
+        matches!(self.entries[0].kind, EntryKind::Request(..))
     }
 
-    pub fn requests(&self) -> impl Iterator<Item = (&'a Entry, &'a Request)> + Clone {
-        self.entries.iter().filter_map(|&entry| match &entry.kind {
-            EntryKind::Request(request) => Some((entry, request)),
-            _ => None,
-        })
+    pub fn requests(&self) -> impl Iterator<Item = (&'a Entry, RequestReport)> {
+        self.entries.iter().filter_map(|&entry| Some((entry, self.report(entry)?)))
+    }
+
+    /// Returns what is known about the request of one of the entries.
+    pub fn report(&self, entry: &Entry) -> Option<RequestReport> {
+        let EntryKind::Request(_, request) = entry.kind else { return None };
+        self.query?.report(request)
     }
 }
 
 impl State {
     /// Returns the groups of the log, newest first.
     pub fn log_groups(&self) -> impl Iterator<Item = Group<'_>> {
+        self.log_groups_about(None)
+    }
+
+    /// Like [`Self::log_groups`], but a request that has changed `key` never shares its title.
+    pub fn log_groups_about<'a>(&'a self, key: Option<&'a Key>) -> impl Iterator<Item = Group<'a>> {
         let mut shown = self.log.newest_first().filter(|entry| self.is_shown(entry)).peekable();
-        let runs = iter::from_fn(move || {
-            let mut run = vec![shown.next()?];
-            while let Some(earlier) = shown.next_if(|earlier| continues(run[run.len() - 1], earlier)) {
-                run.push(earlier);
-            }
-            Some(run)
+        let blocks = iter::from_fn(move || {
+            let is_query = shown.peek()?.query().is_some();
+            Some(if is_query { take_queries(&mut shown) } else { split_short_run(take_run(&mut shown, key)) })
         });
-        runs.flat_map(split_short_run).filter_map(|mut entries| {
+        blocks.flatten().filter_map(|mut entries| {
             entries.reverse();
             let query = match entries[0].query() {
                 Some(query) => Some(self.logged_query(query)?),
@@ -86,11 +91,40 @@ impl State {
     }
 }
 
+/// Takes the entries of queries that have run at the same time. Each query stays whole, and the newest comes first.
+fn take_queries<'a>(entries: &mut Peekable<impl Iterator<Item = &'a Entry>>) -> Vec<Vec<&'a Entry>> {
+    let mut groups: Vec<Vec<&Entry>> = Vec::new();
+    while let Some(entry) = entries.next_if(|entry| entry.query().is_some()) {
+        // The group that has got an entry last began first.
+        let index = groups.iter().rposition(|group| group[0].query() == entry.query());
+        let mut group = index.map_or_default(|index| groups.remove(index));
+        group.push(entry);
+        groups.push(group);
+        if groups.iter().all(|group| matches!(group[group.len() - 1].kind, EntryKind::Query(_))) {
+            break;
+        }
+    }
+    groups
+}
+
+/// Takes the entries that may share a title with the first.
+fn take_run<'a>(entries: &mut Peekable<impl Iterator<Item = &'a Entry>>, key: Option<&Key>) -> Vec<&'a Entry> {
+    let stands_alone = |entry: &Entry| match (&entry.kind, key) {
+        (EntryKind::Received(received), Some(key)) => received.has_changed(key),
+        _ => false,
+    };
+    let mut run = Vec::from_iter(entries.next());
+    while let Some(&last) = run.last()
+        && let Some(earlier) =
+            entries.next_if(|earlier| continues(last, earlier) && !stands_alone(last) && !stands_alone(earlier))
+    {
+        run.push(earlier);
+    }
+    run
+}
+
 /// Returns whether an entry may share a title with the one before it.
 fn continues(entry: &Entry, earlier: &Entry) -> bool {
-    if entry.query().is_some() {
-        return entry.query() == earlier.query();
-    }
     if entry.node != earlier.node || !earlier.is_recent(entry.at) {
         return false;
     }

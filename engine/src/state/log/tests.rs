@@ -3,11 +3,11 @@
 use super::*;
 use crate::{
     dht::{
-        Cause, Digest, Key, Kind, NodeEvent, Outcome, Phase, Reply, Rpc, RpcKind, SessionInfo, Stamp, StoredRecord,
-        Version,
+        Cause, Digest, Direction, Key, Kind, NodeEvent, Outcome, Phase, Reply, Rpc, RpcKind, SessionInfo, Stamp,
+        StoredRecord, Version,
     },
     event::{Arrival, CommandId, Delivery, Event, NetworkFaults, Receipt, StoreOutcome},
-    state::State,
+    state::{State, queries::query::Response},
     testing::{at_millis, at_secs, inbound_rpc, outbound_rpc, peer, query_started, query_started_by},
 };
 
@@ -71,12 +71,16 @@ fn watching_state() -> State {
     state
 }
 
-fn describe_entry(entry: &Entry) -> String {
+fn describe_entry(group: &Group, entry: &Entry) -> String {
     let name = |id: &PeerId| ["you", "alice", "bob"][(0..3).position(|node| peer(node) == *id).expect("a known node")];
     match &entry.kind {
         EntryKind::Query(_) => "query".to_owned(),
-        EntryKind::Request(request) => {
-            let response = format!("{:?}", request.response);
+        EntryKind::Request(..) => {
+            let request = group.report(entry).expect("the query has the request");
+            let response = match &request.response {
+                Response::Store(result) => format!("{result:?}"),
+                response => format!("{response:?}"),
+            };
             let variant = response.split([' ', '(']).next().unwrap_or_default();
             format!("{} {variant}{}", name(&request.to), if request.is_cut_off { " (cut off)" } else { "" })
         }
@@ -92,7 +96,8 @@ fn describe_entry(entry: &Entry) -> String {
 
 /// Describes each group, oldest first.
 fn groups(state: &State) -> Vec<String> {
-    let describe = |group: Group| group.entries.into_iter().map(describe_entry).collect::<Vec<_>>().join(", ");
+    let describe =
+        |group: Group| group.entries.iter().map(|entry| describe_entry(&group, entry)).collect::<Vec<_>>().join(", ");
     let mut groups: Vec<String> = state.log_groups().map(describe).collect();
     groups.reverse();
     groups
@@ -108,7 +113,7 @@ fn request_of_a_peer_stands_between_the_arrows_of_a_waiting_put() {
     apply(&mut state, 20, [ASKED, answered(&[])].map(|phase| request(1, RpcKind::PutValue, ALICE, phase)));
     apply(&mut state, 20, [finished(1, 3, 2)]);
 
-    assert_eq!(groups(&state), ["query, alice Peers, bob Failed", "alice sent GET_VALUE", "alice Stored"]);
+    assert_eq!(groups(&state), ["query, alice Peers, bob Failed", "alice sent GET_VALUE", "alice Acknowledged"]);
     assert!(state.log_groups().next().is_some_and(|group| group.is_continued() && group.query.is_some()));
 }
 
@@ -224,7 +229,49 @@ fn flood_is_counted_and_pushes_nothing_out() {
 
     assert_eq!(state.log.received().map(|(_, request)| request.count).sum::<usize>(), 10_000);
     assert_eq!(groups(&state)[0], "query");
-    assert!(state.log.entries.len() < 300, "the log has {} entries", state.log.entries.len());
+    assert!(state.log.newest_first().count() < 300, "the log has {} entries", state.log.newest_first().count());
+}
+
+#[test]
+fn peers_that_take_turns_push_out_neither_a_query_nor_a_join() {
+    let mut state = new_state();
+    apply(&mut state, 10, start_put(1, "blue"));
+    state.log.on_exchange(peer(BOB), Direction::In, 1, at_secs(10));
+    for (millis, from) in (11_000..21_000).zip([ALICE, BOB].into_iter().cycle()) {
+        state.apply(&NodeEvent::Rpc(inbound_rpc(RpcKind::GetValue, peer(from), key())).into(), at_millis(millis));
+    }
+
+    assert_eq!(groups(&state)[..2], ["query", "bob Handover { direction: In, count: 1 }"]);
+    assert_eq!(state.log.received().count(), MAX_RECEIVED);
+}
+
+#[test]
+fn value_that_is_sent_twice_is_told_once_in_any_order() {
+    let put = || put_value(BOB);
+    let stored = || arrival(BOB, "blue", StoreOutcome::Stored);
+    let held = || arrival(BOB, "blue", StoreOutcome::Held);
+    for (case, events) in [
+        ("in turn", vec![put(), stored(), put(), held()]),
+        ("requests first", vec![put(), put(), stored(), held()]),
+        ("reports first", vec![stored(), held(), put(), put()]),
+        ("one report", vec![put(), put(), stored()]),
+        ("that, in between", vec![put(), stored(), put()]),
+    ] {
+        let mut state = new_state();
+        apply(&mut state, 10, events);
+        assert_eq!(groups(&state), ["bob sent blue: stored"], "{case}");
+    }
+}
+
+#[test]
+fn watch_that_sees_a_value_before_its_version_adds_no_entry() {
+    let mut state = new_state();
+    apply(&mut state, 1, [Event::WatchStarted { key: key() }]);
+    apply(&mut state, 1, [Event::WatchResponse { peer: peer(OWN), stamp: None }]);
+    state.apply(&put_value(BOB), at_millis(10_000));
+    state.apply(&watched(OWN, 0, "blue"), at_millis(10_001));
+    state.apply(&arrival(BOB, "blue", StoreOutcome::Stored), at_millis(10_002));
+    assert_eq!(groups(&state), ["bob sent blue: stored"]);
 }
 
 #[test]
@@ -244,7 +291,7 @@ fn log_is_bounded_across_selections() {
     assert_eq!(state.log.earlier_queries.len(), MAX_ENTRIES.div_ceil(6));
     let newest = state.log_groups().next().expect("the log is not empty");
     assert!(newest.query.is_some_and(|query| query.outcome.unseen && query.finished.is_some()));
-    assert!(newest.requests().all(|(_, request)| request.response == Response::Unknown));
+    assert!(newest.requests().all(|(_, request)| request.response == Response::Unseen));
 }
 
 #[test]

@@ -1,12 +1,14 @@
 //! Logs the peers that join or leave, and the values that change hands.
 
-use std::time::Duration;
+use std::{mem, time::Duration};
 
-use super::{EntryKind, Log};
-use crate::dht::{Direction, PeerId, Timestamp};
+use super::{EntryKind, Log, recent};
+use crate::dht::{Direction, Key, PeerId, Timestamp};
 
 /// The peers that a node meets this soon after its start, or after a snapshot, were there before.
 const DISCOVERY_TIME: Duration = Duration::from_secs(2);
+/// Limit on the keys that are kept of one handover. A larger one may have moved any key.
+const MAX_HANDED_KEYS: usize = 256;
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum TurnoverKind {
@@ -27,17 +29,27 @@ impl TurnoverKind {
     }
 }
 
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+#[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Turnover {
     pub at: Timestamp,
     pub peer: PeerId,
     pub kind: TurnoverKind,
+    /// The first keys of a handover.
+    keys: Vec<Key>,
+}
+
+impl Turnover {
+    /// Returns whether this is a handover that is known to have moved only other keys.
+    pub fn leaves_out(&self, key: &Key) -> bool {
+        matches!(self.kind, TurnoverKind::Handover { count, .. } if count <= self.keys.len())
+            && self.keys.iter().all(|other| other.bytes() != key.bytes())
+    }
 }
 
 impl Log {
     /// Returns the joins, departures and handovers, newest first.
     pub fn turnover(&self) -> impl Iterator<Item = &Turnover> + Clone {
-        self.own_entries().filter_map(|entry| match &entry.kind {
+        self.own(&self.entries).filter_map(|entry| match &entry.kind {
             EntryKind::Turnover(turnover) => Some(turnover),
             _ => None,
         })
@@ -53,7 +65,7 @@ impl Log {
         // A snapshot repeats earlier losses and returns.
         let grace_period = if kind == TurnoverKind::Joined { DISCOVERY_TIME } else { Duration::ZERO };
         if now.since(self.observed_since) > grace_period {
-            self.push(now, EntryKind::Turnover(Turnover { at: now, peer, kind }));
+            self.push(now, EntryKind::Turnover(Turnover { at: now, peer, kind, keys: Vec::new() }));
         }
     }
 
@@ -64,22 +76,33 @@ impl Log {
         });
     }
 
+    /// Notes a key of the handover that is reported next.
+    pub(in crate::state) fn on_handed_over(&mut self, key: &Key) {
+        if self.handed_keys.len() < MAX_HANDED_KEYS {
+            self.handed_keys.push(key.clone());
+        }
+    }
+
     /// Logs values that a comparison of versions has moved. A large handover takes several, which share an entry.
     pub(in crate::state) fn on_exchange(&mut self, peer: PeerId, direction: Direction, count: usize, now: Timestamp) {
-        let earlier = self.recent(now).find_map(|(index, entry)| match entry.kind {
+        let earlier = recent(&self.entries, now).find_map(|(index, entry)| match &entry.kind {
             EntryKind::Turnover(Turnover {
                 peer: other,
                 kind: TurnoverKind::Handover { direction: way, count },
+                keys,
                 ..
-            }) if other == peer && way == direction => Some((index, count)),
+            }) if *other == peer && *way == direction => Some((index, *count, keys.clone())),
             _ => None,
         });
+        let mut keys = mem::take(&mut self.handed_keys);
         let mut total = count;
-        if let Some((index, earlier_count)) = earlier {
+        if let Some((index, earlier_count, earlier_keys)) = earlier {
             total = total.saturating_add(earlier_count);
+            keys.extend(earlier_keys);
+            keys.truncate(MAX_HANDED_KEYS);
             self.entries.remove(index);
         }
         let kind = TurnoverKind::Handover { direction, count: total };
-        self.push(now, EntryKind::Turnover(Turnover { at: now, peer, kind }));
+        self.push(now, EntryKind::Turnover(Turnover { at: now, peer, kind, keys }));
     }
 }

@@ -291,9 +291,13 @@ impl Peer {
         self.standing == Standing::Past && !self.is_in_table
     }
 
+    pub(in crate::state) fn is_kadscope(&self) -> bool {
+        self.agent.as_deref().is_some_and(|agent| agent.starts_with("kadscope/"))
+    }
+
     /// Returns whether the peer is a client that another kadscope has created for a few direct requests.
     pub fn is_temporary(&self) -> bool {
-        self.agent.as_deref().is_some_and(|agent| agent.starts_with("kadscope/") && agent.ends_with(PROBE_AGENT_SUFFIX))
+        self.is_kadscope() && self.agent.as_deref().is_some_and(|agent| agent.ends_with(PROBE_AGENT_SUFFIX))
     }
 
     /// Returns whether the peer has said goodbye and disconnected, and has not been seen since.

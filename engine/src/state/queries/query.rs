@@ -1,5 +1,11 @@
 //! The requests, responses and results of a single query.
 
+mod requests;
+mod stores;
+
+pub use requests::{RequestId, RequestReport, Response, Stage};
+pub use stores::StoreResult;
+
 use std::{
     collections::{BTreeSet, HashMap},
     sync::Arc,
@@ -19,7 +25,7 @@ use crate::{
         name,
         newest::{self, Choice, ChosenValue, ValueCopy},
     },
-    event::{CopyReport, GroundTruth, StoreCheck, Verdict},
+    event::{CopyReport, GroundTruth, Verdict},
     format::Message,
     format::format_kind,
     state::{
@@ -27,6 +33,8 @@ use crate::{
         queries::lookup::PeerStage,
     },
 };
+use requests::QueryRequest;
+use stores::Evidence;
 
 /// Limit on the lookups kept per bootstrap, which runs one for each bucket beyond the closest non-empty one.
 const MAX_LOOKUPS: usize = 24;
@@ -116,7 +124,7 @@ pub struct Query {
     /// The number of store requests (`PUT_VALUE` or `ADD_PROVIDER`) that were started.
     pub store_requests: u32,
     /// The peers that acknowledged the value, or that were sent `ADD_PROVIDER`.
-    pub stored_at: BTreeSet<PeerId>,
+    pub acknowledged_by: BTreeSet<PeerId>,
     /// The number of store requests that failed or were refused.
     pub failed_stores: u32,
     /// The number of store requests that were never sent because the connection had closed.
@@ -128,10 +136,9 @@ pub struct Query {
     pub size_estimate: Option<SizeEstimate>,
     /// Set if the query queued its record to be sent later, or sent such a record.
     pub deferral: Option<Deferral>,
-    /// What each peer with an unconfirmed store turned out to hold, once it has been checked.
-    pub store_checks: Option<HashMap<PeerId, StoreCheck>>,
-    /// The holders that did not respond to a request about versions.
-    pub unchecked: Vec<PeerId>,
+    evidence: Evidence,
+    /// The requests of kad, oldest first. A routine query keeps none.
+    sent: Vec<QueryRequest>,
     /// Whether a `get` fails even if it finds a value here, because its script has reached no peer.
     pub is_cut_off: bool,
     /// The mistake of a tapped program that made the query fail, as it was known when the query ended.
@@ -207,15 +214,15 @@ impl Query {
             failures: 0,
             late_responses: 0,
             store_requests: 0,
-            stored_at: BTreeSet::new(),
+            acknowledged_by: BTreeSet::new(),
             failed_stores: 0,
             unsent_stores: 0,
             read_back_count: None,
             region: None,
             size_estimate: None,
             deferral: None,
-            store_checks: None,
-            unchecked: Vec::new(),
+            evidence: Evidence::default(),
+            sent: Vec::new(),
             is_cut_off: false,
             program_fault: None,
             way_outside: None,
@@ -238,6 +245,11 @@ impl Query {
             call: None,
             returned: None,
         }
+    }
+
+    /// Returns a copy of a running query that is no longer observed, and so ends unseen.
+    pub(super) fn cut_short(&self, end: Timestamp) -> Self {
+        Self { finished: Some(end), outcome: Outcome { unseen: true, ..Outcome::default() }, ..self.clone() }
     }
 
     /// Returns the running lookup, or the most recent one if none is running.
@@ -263,7 +275,7 @@ impl Query {
 
     /// Returns the number of store requests that have no result yet.
     pub fn pending_stores(&self) -> usize {
-        let completed = self.stored_at.len() + (self.failed_stores + self.unsent_stores) as usize;
+        let completed = self.acknowledged_by.len() + (self.failed_stores + self.unsent_stores) as usize;
         (self.store_requests as usize).saturating_sub(completed)
     }
 
@@ -342,7 +354,8 @@ impl Query {
             |predicate: fn(&LookupPeer) -> bool| to_u32(self.lookup_peers().filter(|peer| predicate(peer)).count());
 
         let requests = self.lookup_requests();
-        let responses = self.responses.saturating_sub(to_u32(self.stored_at.len()).saturating_add(self.unsent_stores));
+        let responses =
+            self.responses.saturating_sub(to_u32(self.acknowledged_by.len()).saturating_add(self.unsent_stores));
         let failures = self.failures.saturating_sub(self.failed_stores);
         let unresolved = requests.saturating_sub(responses).saturating_sub(failures);
 
@@ -397,20 +410,6 @@ impl Query {
     /// Returns whether a command started the query, or the query delivered what an earlier command could not send.
     pub fn is_on_behalf_of_user(&self) -> bool {
         self.is_from_command() || matches!(self.deferral, Some(Deferral::Sent | Deferral::Rejected))
-    }
-
-    /// Returns whether follow-up requests about the key to individual peers are still pending.
-    pub fn has_pending_checks(&self) -> bool {
-        !self.outcome.unconfirmed.is_empty() && self.store_checks.is_none() && self.copies.is_none()
-    }
-
-    /// Returns the peers that acknowledged a store, except for those that a check or a missing version puts in doubt.
-    pub fn confirmed_stores(&self) -> impl Iterator<Item = &PeerId> {
-        self.stored_at.iter().filter(|peer| match self.store_checks.as_ref().and_then(|checks| checks.get(peer)) {
-            Some(StoreCheck::Same) => true,
-            Some(StoreCheck::Different | StoreCheck::Missing) => false,
-            Some(StoreCheck::Unknown) | None => !self.unchecked.contains(peer),
-        })
     }
 
     /// Returns whether the node has looked the key up by itself, to see what its peers hold.
@@ -550,7 +549,7 @@ impl Query {
         self.forward_to_lookup(rpc, peers, node_step, now);
 
         // kad ends a put at its quorum, but the remaining peers store the value all the same.
-        let is_beyond_quorum = rpc.kind == RpcKind::PutValue && self.stored_at.len() >= self.quorum_size;
+        let is_beyond_quorum = rpc.kind == RpcKind::PutValue && self.acknowledged_by.len() >= self.quorum_size;
         if !rpc.late || (is_beyond_quorum && self.pending_stores() > 0) {
             self.count_rpc(rpc);
         } else if matches!(rpc.phase, Phase::Answered { .. }) {
@@ -573,13 +572,13 @@ impl Query {
             Phase::Asked { .. } if rpc.kind == RpcKind::AddProvider => {
                 // `ADD_PROVIDER` has no response, so kad counts it as a success once it is sent.
                 self.responses += 1;
-                self.stored_at.insert(rpc.peer);
+                self.acknowledged_by.insert(rpc.peer);
             }
             Phase::Dialing | Phase::Asked { .. } => {}
             Phase::Answered { .. } => {
                 self.responses += 1;
                 if is_store {
-                    self.stored_at.insert(rpc.peer);
+                    self.acknowledged_by.insert(rpc.peer);
                 }
             }
             Phase::Failed { .. } => {
@@ -638,7 +637,15 @@ impl Query {
             self.failures = self.failures.max(observed.failures);
         }
 
-        self.finish_lookup(&outcome, local_id, now);
+        if outcome.unseen {
+            // A request has not timed out just because its response came while nobody watched.
+            let times = self.lookup_peers().flat_map(|peer| [peer.requested_at, peer.completed_at]);
+            let last_seen = times.flatten().max().unwrap_or(now);
+            self.finish_lookup(&outcome, local_id, last_seen);
+        } else {
+            self.finish_lookup(&outcome, local_id, now);
+            self.abandon_lookup_requests(now);
+        }
         self.truncate_providers(local_id);
         if !self.origins.is_empty()
             && let Some(best) = self.best_found().map(|found| found.value.clone())

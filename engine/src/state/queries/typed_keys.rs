@@ -4,7 +4,7 @@ use std::collections::{BTreeSet, VecDeque};
 
 use super::query::MAX_TARGET_CHARS;
 use crate::{
-    command::{Command, Context, NodeCommand, TypedKey, format_key, parse, parse_key, typed_key},
+    command::{Command, NodeCommand, TypedKey, format_key, parse_key, typed_key},
     dht::{
         Key,
         id_space::IdSpace,
@@ -33,11 +33,11 @@ pub struct TypedKeys {
 }
 
 impl TypedKeys {
-    pub(in crate::state) fn on_command(&mut self, line: &str) {
-        if let Ok(Command::Node(NodeCommand::Closest { key })) = parse(line, Context::syntax_only()) {
-            self.bare_words.retain(|known| *known != key);
+    pub(in crate::state) fn on_command(&mut self, line: &str, command: Option<&Command>) {
+        if let Some(Command::Node(NodeCommand::Closest { key })) = command {
+            self.bare_words.retain(|known| known != key);
             if line.split_whitespace().any(|word| word.as_bytes() == key.bytes()) {
-                push_bounded(&mut self.bare_words, key, MAX_KEYS);
+                push_bounded(&mut self.bare_words, key.clone(), MAX_KEYS);
             }
         }
         self.remember_hex_byte(line);
@@ -153,7 +153,7 @@ mod tests {
         for id_bits in [4, KEY_BITS] {
             let mut state = State::new(SessionInfo { nodes: 7, ..SessionInfo::new(peer(0)) });
             state.id_bits = id_bits;
-            state.typed_keys.on_command("provide hash:film");
+            state.typed_keys.on_command("provide hash:film", None);
             let texts = ["12", "1000", "two words", "hash:film", "0xff", "\u{1}"].map(Key::new);
             let ids = [3, 4].map(|bits| IdSpace::new(bits).expect("a valid width").key(5));
             for key in texts.into_iter().chain(ids).chain(["film", "song"].map(Key::sha256_multihash)) {

@@ -1,56 +1,57 @@
-//! The latest requests that this node has sent, or tried to send.
+//! Follows every request that this node sends, and lists the latest.
+//!
+//! Each event is one [`Transition`], which the counters and the request's query consume. The list is not the query's,
+//! because it must outlive that, and also has the requests of queries that were not observed.
 
-use std::{collections::VecDeque, time::Duration};
+use std::collections::VecDeque;
 
+use super::progress::{Progress, SentStatus};
 use crate::{
-    dht::{Failure, Key, PeerId, Phase, QueryId, Reply, Rpc, RpcKind, Timestamp},
-    state::push_bounded,
+    dht::{Key, PeerId, Phase, QueryId, Rpc, RpcKind, Timestamp},
+    state::{HashMap, push_bounded},
 };
 
 /// The number of requests to list. Older ones are only counted.
 const MAX_LISTED: usize = 1_000;
+/// The limit on open requests. It exceeds what all running queries can have in flight.
+pub(super) const MAX_OPEN: usize = 20_000;
 
 /// A request to another peer.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct SentRequest {
     /// The sequence number among the observed requests. The first request has number 1.
     pub number: u64,
-    /// When the request started, including any dial.
-    pub at: Timestamp,
     pub peer: PeerId,
     pub kind: RpcKind,
     /// The requested key. Some recordings do not contain it.
     pub key: Option<Key>,
     pub query: Option<QueryId>,
-    pub status: SentStatus,
+    pub progress: Progress,
 }
 
-/// What has become of a [`SentRequest`].
-#[derive(Clone, PartialEq, Eq, Debug)]
-pub enum SentStatus {
-    Dialing,
-    Waiting {
-        sent_at: Timestamp,
-    },
-    /// An `ADD_PROVIDER` was sent. It has no response.
-    Announced,
-    Responded {
-        /// The time from sending the request to receiving the response.
-        response_time: Duration,
-        /// The number of peers in the response.
-        peer_count: usize,
-        /// Set if the response contained a value or providers.
-        reply: Option<Reply>,
-    },
-    Failed(Failure),
-    /// kad dropped the request because its connection had closed.
-    NotSent,
+/// What one event has done to a request.
+pub(in crate::state) struct Transition {
+    /// This is `None` if the start of the request was not observed.
+    pub(in crate::state) number: Option<u64>,
+    pub(in crate::state) is_new: bool,
+    /// The status until now, if a request of the same query and kind to this peer was open.
+    pub(super) was: Option<SentStatus>,
+    pub(in crate::state) progress: Progress,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
+pub(super) struct Slot {
+    query: Option<QueryId>,
+    peer: PeerId,
+    kind: RpcKind,
 }
 
 #[derive(Clone, Debug, Default)]
 pub struct SentRequests {
     /// The requests, oldest first.
     entries: VecDeque<SentRequest>,
+    /// The number and progress of each open request, even if it is no longer listed.
+    pub(super) open: HashMap<Slot, (Option<u64>, Progress)>,
 }
 
 impl SentRequests {
@@ -65,49 +66,57 @@ impl SentRequests {
 
     /// Returns the request with this sequence number, if it is listed.
     pub fn get(&self, number: u64) -> Option<&SentRequest> {
-        let index = number.checked_sub(self.entries.front()?.number)?;
-        self.entries.get(usize::try_from(index).ok()?)
+        self.entries.get(self.index_of(number)?)
     }
 
-    pub(super) fn record(&mut self, rpc: &Rpc, now: Timestamp) {
-        let is_same =
-            |request: &SentRequest| request.query == rpc.query && request.kind == rpc.kind && request.peer == rpc.peer;
+    fn index_of(&self, number: u64) -> Option<usize> {
+        usize::try_from(number.checked_sub(self.entries.front()?.number)?).ok()
+    }
+
+    pub(super) fn record(&mut self, rpc: &Rpc, now: Timestamp) -> Transition {
+        let slot = Slot { query: rpc.query, peer: rpc.peer, kind: rpc.kind };
+        let open = self.open.remove(&slot);
+        let was = open.as_ref().map(|(_, progress)| progress.status.clone());
         let is_new = match rpc.phase {
             Phase::Dialing | Phase::Asked { after_dial: false } => true,
             // A request can be dropped while its peer is being dialed, or redialed after its connection has closed.
-            Phase::NotSent => self
-                .newest_first()
-                .find(|request| is_same(request))
-                .is_none_or(|request| !matches!(request.status, SentStatus::Dialing | SentStatus::Waiting { .. })),
+            Phase::NotSent => open.is_none(),
             _ => false,
         };
-        if is_new {
-            let request = SentRequest {
-                number: self.attempt_count() + 1,
-                at: now,
-                peer: rpc.peer,
-                kind: rpc.kind,
-                key: None,
-                query: rpc.query,
-                status: SentStatus::Dialing,
-            };
-            push_bounded(&mut self.entries, request, MAX_LISTED);
-        }
+        let (number, mut progress) =
+            if is_new { self.start(slot, now) } else { open.unwrap_or_else(|| self.find_ended(slot, now)) };
+        progress.advance(rpc, now);
 
-        let Some(request) = self.entries.iter_mut().rfind(|request| is_same(request)) else { return };
-        if request.key.is_none() {
-            request.key.clone_from(&rpc.key);
-        }
-        request.status = match &rpc.phase {
-            Phase::Dialing => SentStatus::Dialing,
-            Phase::Asked { .. } if rpc.kind == RpcKind::AddProvider => SentStatus::Announced,
-            Phase::Asked { .. } => SentStatus::Waiting { sent_at: now },
-            Phase::Answered { closer, .. } => {
-                let sent_at = if let SentStatus::Waiting { sent_at } = request.status { sent_at } else { request.at };
-                SentStatus::Responded { response_time: now.since(sent_at), peer_count: closer.len(), reply: rpc.reply }
+        let index = number.and_then(|number| self.index_of(number));
+        if let Some(listed) = index.and_then(|index| self.entries.get_mut(index)) {
+            listed.progress = progress.clone();
+            if listed.key.is_none() {
+                listed.key.clone_from(&rpc.key);
             }
-            Phase::Failed { failure } => SentStatus::Failed(failure.clone()),
-            Phase::NotSent => SentStatus::NotSent,
+        }
+        if progress.is_open() {
+            if self.open.len() >= MAX_OPEN {
+                // With this many open requests, most of them will never get a response.
+                self.open.clear();
+            }
+            self.open.insert(slot, (number, progress.clone()));
+        }
+        Transition { number, is_new, was, progress }
+    }
+
+    fn start(&mut self, Slot { query, peer, kind }: Slot, now: Timestamp) -> (Option<u64>, Progress) {
+        let number = self.attempt_count() + 1;
+        let request = SentRequest { number, peer, kind, key: None, query, progress: Progress::new(now) };
+        push_bounded(&mut self.entries, request, MAX_LISTED);
+        (Some(number), Progress::new(now))
+    }
+
+    /// Finds a request that goes on after its end, such as an announcement that is sent again.
+    fn find_ended(&self, slot: Slot, now: Timestamp) -> (Option<u64>, Progress) {
+        let is_same = |request: &&SentRequest| {
+            request.query == slot.query && request.kind == slot.kind && request.peer == slot.peer
         };
+        let listed = self.newest_first().find(is_same);
+        listed.map_or((None, Progress::new(now)), |request| (Some(request.number), request.progress.clone()))
     }
 }

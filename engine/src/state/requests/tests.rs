@@ -4,7 +4,7 @@ use proptest::prelude::*;
 
 use super::*;
 use crate::{
-    dht::Failure,
+    dht::{Failure, QueryId},
     testing::{at_millis, outbound_rpc},
 };
 
@@ -24,15 +24,15 @@ fn connecting_and_waiting_are_timed_separately() {
     let mut log = RequestLog::default();
     let peer = PeerId::random();
     let outbound = |phase| rpc(Direction::Out, RpcKind::GetValue, phase, peer);
-    log.record(&outbound(Phase::Dialing), at_millis(100));
-    log.record(&outbound(Phase::Asked { after_dial: true }), at_millis(140));
-    log.record(&outbound(answered()), at_millis(150));
-    log.record(&outbound(REQUEST_SENT), at_millis(200));
-    log.record(&outbound(answered()), at_millis(203));
-    log.record(&outbound(REQUEST_SENT), at_millis(300));
-    log.record(&outbound(Phase::Failed { failure: Failure::TimedOut }), at_millis(400));
+    log.on_outbound_event(&outbound(Phase::Dialing), at_millis(100));
+    log.on_outbound_event(&outbound(Phase::Asked { after_dial: true }), at_millis(140));
+    log.on_outbound_event(&outbound(answered()), at_millis(150));
+    log.on_outbound_event(&outbound(REQUEST_SENT), at_millis(200));
+    log.on_outbound_event(&outbound(answered()), at_millis(203));
+    log.on_outbound_event(&outbound(REQUEST_SENT), at_millis(300));
+    log.on_outbound_event(&outbound(Phase::Failed { failure: Failure::TimedOut }), at_millis(400));
     // This response arrives after the timeout, so it is not timed.
-    log.record(&outbound(answered()), at_millis(500));
+    log.on_outbound_event(&outbound(answered()), at_millis(500));
 
     let ms = Duration::from_millis;
     let expected =
@@ -48,7 +48,7 @@ fn connecting_and_waiting_are_timed_separately() {
     assert_eq!(round_trips.sum(), ms(13));
     let buckets: Vec<_> = round_trips.buckets().filter(|(_, count)| *count > 0).collect();
     assert_eq!(buckets, [(Some(ms(5)), 1), (Some(ms(10)), 1)], "a bound belongs to its bucket");
-    assert!(log.pending.is_empty());
+    assert_eq!(log.outbound.open.len(), 0);
 }
 
 /// The node redials when a connection closes under a request, and gives up if the lookup ends meanwhile.
@@ -57,7 +57,7 @@ fn request_that_is_not_sent_again_counts_once() {
     let mut log = RequestLog::default();
     let peer = PeerId::random();
     for phase in [REQUEST_SENT, Phase::NotSent] {
-        log.record(&rpc(Direction::Out, RpcKind::FindNode, phase, peer), at_millis(0));
+        log.on_outbound_event(&rpc(Direction::Out, RpcKind::FindNode, phase, peer), at_millis(0));
     }
     assert_eq!(log.outbound.attempt_count(), 1);
 }
@@ -69,7 +69,7 @@ fn failed_dials_count_as_attempts_but_not_as_requests() {
     let failed = || Phase::Failed { failure: Failure::Refused };
     for kind in [RpcKind::FindNode, RpcKind::AddProvider] {
         for phase in [Phase::Dialing, failed(), Phase::Dialing, REQUEST_SENT, failed(), REQUEST_SENT, failed()] {
-            log.record(&rpc(Direction::Out, kind, phase, peer), at_millis(0));
+            log.on_outbound_event(&rpc(Direction::Out, kind, phase, peer), at_millis(0));
         }
         assert_eq!(log.total(Direction::Out, kind), 2);
         assert_eq!(log.sent_or_failed(kind), 3);
@@ -94,7 +94,7 @@ fn merged_snapshot_lists_each_request_once() {
 
     for (millis, peer) in (40..).zip(&peers[40..60]) {
         node.record(&request_from(*peer), at_millis(millis));
-        log.record(&request_from(*peer), at_millis(millis));
+        log.on_outbound_event(&request_from(*peer), at_millis(millis));
     }
 
     // Another node is selected again, so the next snapshot overlaps with the log.
@@ -116,14 +116,14 @@ fn request_log_is_bounded() {
     let peers: Vec<PeerId> = (0..50).map(|_| PeerId::random()).collect();
     let requests = RpcKind::ALL.into_iter().cycle().zip(peers.into_iter().cycle());
     for (millis, (kind, peer)) in (0..1_000_000).zip(requests) {
-        log.record(&rpc(Direction::In, kind, REQUEST_SENT, peer), at_millis(millis));
+        log.on_inbound_request(&rpc(Direction::In, kind, REQUEST_SENT, peer), at_millis(millis));
         // The outbound requests never get a response.
-        log.record(&rpc(Direction::Out, RpcKind::FindNode, REQUEST_SENT, peer), at_millis(millis));
+        log.on_outbound_event(&rpc(Direction::Out, RpcKind::FindNode, REQUEST_SENT, peer), at_millis(millis));
     }
 
     assert_eq!(log.received_count(), 1_000_000);
     assert_eq!(log.newest_first().len(), MAX_LISTED);
-    assert!(log.pending.len() <= MAX_PENDING, "{} requests are pending", log.pending.len());
+    assert!(log.outbound.open.len() <= sent::MAX_OPEN, "{} requests are open", log.outbound.open.len());
     assert_eq!(log.top_senders(Timestamp(0), 3).iter().map(|(_, count)| *count).collect::<Vec<_>>(), [20, 20, 20]);
     let activity = log.activity.recent(at_millis(999_999), 1).flatten().next().expect("the last interval has requests");
     assert_eq!(activity.received.iter().sum::<u32>(), 5_000);
@@ -150,9 +150,9 @@ proptest! {
         let peer = PeerId::random();
         let mut now = 0;
         for duration in &millis {
-            log.record(&rpc(Direction::Out, RpcKind::FindNode, REQUEST_SENT, peer), at_millis(now));
+            log.on_outbound_event(&rpc(Direction::Out, RpcKind::FindNode, REQUEST_SENT, peer), at_millis(now));
             now += duration;
-            log.record(&rpc(Direction::Out, RpcKind::FindNode, answered(), peer), at_millis(now));
+            log.on_outbound_event(&rpc(Direction::Out, RpcKind::FindNode, answered(), peer), at_millis(now));
         }
 
         let evicted = millis.len().saturating_sub(MAX_SAMPLES);

@@ -6,14 +6,16 @@ use crate::view::{
     widgets::{names, text},
 };
 use kadscope_engine::{
-    dht::{Failure, Kind, PeerId},
-    event::StoreCheck,
+    dht::{Kind, PeerId},
     format::{inflect, lowercase_first, pluralize},
     state::{
         Lookup, Query,
         demo::NodeRole,
-        diagnosis::query::{Delay, DelayKind, FailureCause, Silence},
-        queries::lookup::{LookupPeer, PeerStage},
+        diagnosis::query::{Delay, DelayKind, FailureCause, Refusal, Silence},
+        queries::{
+            lookup::{LookupPeer, PeerStage},
+            query::StoreResult,
+        },
     },
 };
 
@@ -72,20 +74,25 @@ pub(super) fn explain_failure(scene: &Scene, query: &Query, lookup: &Lookup) -> 
 
 /// Names the peers that were sent a value, and turned out not to have stored it.
 pub(super) fn explain_refusals(scene: &Scene, query: &Query, lookup: &Lookup) -> Option<String> {
-    let checks = query.store_checks.as_ref()?;
-    // A peer that lost its connection or missed the version has refused nothing.
-    let was_reached = |peer: &&LookupPeer| peer.failure != Some(Failure::Closed) && !query.unchecked.contains(&peer.id);
-    let found_with = |check: StoreCheck| -> Vec<PeerId> {
-        let reached = lookup.peers.values().filter(was_reached).map(|peer| peer.id);
-        reached.filter(|peer| checks.get(peer) == Some(&check) && !query.is_attacker(peer)).collect()
+    let found_with = |result: StoreResult| -> Vec<PeerId> {
+        let honest = lookup.peers.values().map(|peer| peer.id).filter(|peer| !query.is_attacker(peer));
+        honest.filter(|peer| query.store_result(peer).as_ref() == Some(&result)).collect()
     };
 
-    let empty = found_with(StoreCheck::Missing);
+    let empty = found_with(StoreResult::Declined);
     if !empty.is_empty() {
-        let cause = inflect(empty.len(), "its store may be full, or it", "their stores may be full, or they");
-        return Some(format!("{} refused it: {cause} cannot validate the key.", names::in_sentence(scene, &empty)));
+        let cause = if scene.state.diagnose_refusal(query) == Some(Refusal::Full) {
+            inflect(empty.len(), "its store may be full", "their stores may be full")
+        } else {
+            inflect(
+                empty.len(),
+                "its store may be full, or it cannot validate the key",
+                "their stores may be full, or they cannot validate the key",
+            )
+        };
+        return Some(format!("{} refused it: {cause}.", names::in_sentence(scene, &empty)));
     }
-    let dissenting = found_with(StoreCheck::Different);
+    let dissenting = found_with(StoreResult::KeptOther);
     (!dissenting.is_empty()).then(|| format!("{} kept a different value.", names::in_sentence(scene, &dissenting)))
 }
 

@@ -60,6 +60,10 @@ fn result_and_reason(scene: &Scene, query: &Query, lookup: &Lookup) -> Vec<Span<
         return vec![progress(scene, query, lookup)];
     }
     let has_failed = query.finished.is_some() && !query.is_successful();
+    let is_unknown = query.verdict.as_ref().is_some_and(|verdict| verdict.code == OutcomeCode::Unseen);
+    if is_unknown && !query.is_partly_observed() {
+        return vec![Span::styled(outcome_sentence(scene, query), theme.strong), Span::raw("Its result is unknown.")];
+    }
     let (headline, style) = if has_failed {
         (Some(outcome_sentence(scene, query)), if query.is_queued_locally() { theme.active } else { theme.bad })
     } else if query.is_found_only_locally() {
@@ -107,7 +111,7 @@ fn with_tense(scene: &Scene, query: &Query, mut headline: String) -> String {
 fn named_peers(scene: &Scene, query: &Query) -> Vec<PeerId> {
     match query.kind {
         Kind::Get => query.best_holders().iter().map(|peer| peer.unwrap_or(scene.state.session.peer)).collect(),
-        Kind::Put | Kind::Republish | Kind::Replicate => query.confirmed_stores().copied().collect(),
+        Kind::Put | Kind::Republish | Kind::Replicate => query.stored_on().collect(),
         Kind::Providers => {
             let live = providers_as_seen(scene, query).into_iter().filter(|(presence, _)| presence.mark().is_none());
             live.map(|(_, peer)| peer).collect()
@@ -177,7 +181,7 @@ fn result(scene: &Scene, query: &Query, lookup: &Lookup) -> Option<String> {
         _ if !is_finished => None,
         Kind::Put | Kind::Republish | Kind::Replicate => Some(stored_value(scene, query, lookup)),
         Kind::Provide | Kind::Reprovide => {
-            Some(format!("Announced to {}.", recipients_phrase(scene, query, lookup, query.stored_at.len())))
+            Some(format!("Announced to {}.", recipients_phrase(scene, query, lookup, query.acknowledged_by.len())))
         }
         Kind::Closest if breaks_rule(scene, query) => None,
         Kind::Closest => Some(found_closest(scene, query, lookup)),
@@ -195,11 +199,11 @@ pub(super) fn brief_result(scene: &Scene, query: &Query) -> Option<String> {
     if !query.is_successful() || query.is_partly_observed() || scene.hides.holders || breaks_rule(scene, query) {
         return None;
     }
-    let (action, holders): (String, Vec<&PeerId>) = match (query.kind, &query.values[..]) {
+    let (action, holders): (String, Vec<PeerId>) = match (query.kind, &query.values[..]) {
         (Kind::Get, [found]) => {
-            (format!("Found {}", quote_value(query, &found.value)), found.holders.iter().flatten().collect())
+            (format!("Found {}", quote_value(query, &found.value)), found.holders.iter().flatten().copied().collect())
         }
-        (Kind::Put, _) => ("Stored".to_owned(), query.confirmed_stores().collect()),
+        (Kind::Put, _) => ("Stored".to_owned(), query.stored_on().collect()),
         _ => return None,
     };
     let is_intact = holders.iter().all(|peer| !query.is_attacker(peer) && !scene.is_stopped(peer));
@@ -399,9 +403,9 @@ fn explain(scene: &Scene, query: &Query, lookup: &Lookup) -> String {
     if query.store_requests > 0 {
         let recipients = recipients_phrase(scene, query, lookup, query.store_requests as usize);
         return if query.kind.is_provide() {
-            format!("Announcing this node to {recipients}: {} sent so far.", query.stored_at.len())
+            format!("Announcing this node to {recipients}: {} sent so far.", query.acknowledged_by.len())
         } else {
-            format!("Sending the value to {recipients}: {} acknowledged so far.", query.stored_at.len())
+            format!("Sending the value to {recipients}: {} acknowledged so far.", query.acknowledged_by.len())
         };
     }
     if state.session.disjoint_paths {
@@ -454,7 +458,7 @@ fn explain_end(scene: &Scene, query: &Query, lookup: &Lookup, end: LookupEnd) ->
         LookupEnd::TimedOut => "The lookup timed out.".to_owned(),
         LookupEnd::EndedEarly => explain_early_end(query).to_owned(),
         LookupEnd::NoPeersLeft if lookup.peers.is_empty() => "There was no peer to query.".to_owned(),
-        LookupEnd::NoPeersLeft if query.kind == Kind::Put && query.confirmed_stores().count() == lookup.peers.len() => {
+        LookupEnd::NoPeersLeft if query.kind == Kind::Put && query.stored_on().count() == lookup.peers.len() => {
             format!("With fewer than {} (k) peers, every record belongs on all of them.", lookup.num_results)
         }
         LookupEnd::NoPeersLeft => "The lookup ended because it had queried every known peer.".to_owned(),

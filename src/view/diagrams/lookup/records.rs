@@ -7,11 +7,14 @@ use std::collections::HashMap;
 use super::status::{self, Mark, Status};
 use crate::view::{Scene, widgets::query_status::quote_value};
 use kadscope_engine::{
-    dht::{Failure, Kind, PeerId},
-    event::{RecordKind, StoreCheck},
+    dht::{Kind, PeerId},
+    event::RecordKind,
     state::{
         FoundValue, Lookup, Peer, Query,
-        queries::lookup::{LookupPeer, PeerStage, StoreStatus},
+        queries::{
+            lookup::{LookupPeer, PeerStage},
+            query::StoreResult,
+        },
         records::{
             RecordIdentity,
             holders::{Changes, Holders, Holding, Subject},
@@ -20,24 +23,28 @@ use kadscope_engine::{
 };
 
 const MAX_VALUE_WIDTH: usize = 18;
-const NEW_COPY: &str = "has it now";
 
 /// Returns the status of each node that has the record or was sent it, including this node.
 pub(crate) fn record_statuses(scene: &Scene, query: &Query, lookup: &Lookup) -> HashMap<PeerId, Status> {
     Findings::new(scene, query).map_or_default(|findings| findings.statuses(lookup))
 }
 
-/// Returns whether a finished query's headline no longer holds: a copy or provider was lost, the value has changed or
+/// Returns whether a finished query's headline no longer holds: a peer, copy or provider was lost, the value has changed or
 /// spread, or a record has arrived that the query missed. Losses on the nodes in `admitted` do not count.
 pub(crate) fn is_outdated(scene: &Scene, query: &Query, admitted: &[PeerId]) -> bool {
     let (Some(lookup), Some(_)) = (query.lookup(), query.finished) else { return false };
+    if query.kind == Kind::Closest && query.target_peer.is_none() {
+        let has_gone = |peer: &Peer| peer.is_gone() && peer.gone_at > query.finished;
+        let is_lost = |peer: &PeerId| scene.is_stopped(peer) || scene.state.peers.get(peer).is_some_and(has_gone);
+        return lookup.closest_responders().any(|peer| is_lost(&peer.id));
+    }
     let Some(findings) = Findings::new(scene, query) else { return false };
     let Changes { is_value_replaced, has_arrival, has_spread, lost_providers, .. } = &findings.changes;
     let is_change = |peer: &PeerId, status: &Status| match status.mark {
         Mark::Lost | Mark::SilentHolder => !admitted.contains(peer),
         // A demo may know that the value was outdated even when the query found it.
         Mark::FormerHolder => findings.holders.get(peer) != Holding::OtherValue,
-        _ => status.words == NEW_COPY,
+        _ => status.is_news,
     };
     // The headline of `providers` names the providers, and not the peers that point to them.
     let names_holders = query.kind != Kind::Providers;
@@ -86,7 +93,7 @@ impl<'a> Findings<'a> {
                 *status = current;
             }
         }
-        statuses.extend(self.new_holders(lookup).into_iter().map(|peer| (peer, Status::new(Mark::Holder, NEW_COPY))));
+        statuses.extend(self.new_holders(lookup).into_iter().map(|peer| (peer, Status::new_holder())));
         statuses
     }
 
@@ -122,27 +129,22 @@ impl<'a> Findings<'a> {
     /// Returns the status of a peer that was sent the record, or has returned a provider.
     fn request_status(&self, peer: &LookupPeer) -> Option<Status> {
         let query = self.query;
-        // Asking a peer what it holds is more reliable than its acknowledgment.
-        let check = query.store_checks.as_ref().and_then(|checks| checks.get(&peer.id));
-        let may_have_arrived = matches!(peer.failure, Some(Failure::TimedOut | Failure::Closed | Failure::ClosedThere));
-        let (mark, words) = match (check, peer.store_status) {
-            (Some(StoreCheck::Same), _) => (Mark::Holder, "stored it"),
-            (Some(StoreCheck::Different), _) => (Mark::OtherValue, "other value"),
-            (None | Some(StoreCheck::Unknown), Some(StoreStatus::Failed)) if may_have_arrived => {
-                (Mark::Unused, "unconfirmed")
+        let Some(result) = query.store_result(&peer.id) else {
+            let has_named_provider = query.kind == Kind::Providers && peer.has_record && !peer.is_late;
+            return has_named_provider.then(|| self.pointer.clone());
+        };
+        let (mark, words) = match result {
+            StoreResult::Acknowledged | StoreResult::AcknowledgedLate if query.kind.is_provide() => {
+                return Some(self.pointer.clone());
             }
-            (Some(StoreCheck::Missing), _) | (_, Some(StoreStatus::Failed | StoreStatus::NotSent)) => {
-                (Mark::Failed, "not stored")
+            StoreResult::Stored | StoreResult::Acknowledged | StoreResult::AcknowledgedLate => {
+                (Mark::Holder, "stored it")
             }
-            (_, Some(StoreStatus::Done)) if query.kind.is_provide() => return Some(self.pointer.clone()),
-            (_, Some(StoreStatus::Done)) if query.unchecked.contains(&peer.id) => (Mark::Responded, "unchecked"),
-            (_, Some(StoreStatus::Done)) => (Mark::Holder, "stored it"),
-            (_, Some(StoreStatus::Pending)) if query.finished.is_some() => (Mark::Unused, "unconfirmed"),
-            (_, Some(StoreStatus::Pending)) => (Mark::Waiting, "storing"),
-            (_, None) => {
-                let has_named_provider = query.kind == Kind::Providers && peer.has_record && !peer.is_late;
-                return has_named_provider.then(|| self.pointer.clone());
-            }
+            StoreResult::KeptOther => (Mark::OtherValue, "other value"),
+            StoreResult::Pending if query.finished.is_none() => (Mark::Waiting, "storing"),
+            StoreResult::Pending | StoreResult::Unconfirmed => (Mark::Unused, "unconfirmed"),
+            result if result.may_have_arrived() => (Mark::Unused, "unconfirmed"),
+            StoreResult::Declined | StoreResult::Failed(_) | StoreResult::NotSent => (Mark::Failed, "not stored"),
         };
         Some(Status::new(mark, words))
     }
@@ -196,7 +198,7 @@ impl<'a> Findings<'a> {
             Mark::Holder if is_own => self.changes.is_value_replaced.then(Status::former_holder),
             Mark::Holder => self.holder_status(node),
             Mark::OtherValue if !is_own && holding == Some(Holding::Gone) => self.holder_status(node),
-            Mark::OtherValue if self.is_repaired(holding) => Some(Status::new(Mark::Holder, NEW_COPY)),
+            Mark::OtherValue if self.is_repaired(holding) => Some(Status::new_holder()),
             Mark::OtherValue if self.changes.is_value_replaced || holding == Some(Holding::Nothing) => {
                 Some(Status::new(Mark::FormerHolder, "had another"))
             }

@@ -112,11 +112,13 @@ pub(crate) struct Status {
     /// The text in the result column. A final `°` marks a fact that only a demo network can know.
     pub(super) words: Cow<'static, str>,
     short_words: Option<Cow<'static, str>>,
+    /// Whether the node has got its copy since the query.
+    pub(super) is_news: bool,
 }
 
 impl Status {
     pub(super) fn new(mark: Mark, words: impl Into<Cow<'static, str>>) -> Self {
-        Self { mark, words: words.into(), short_words: None }
+        Self { mark, words: words.into(), short_words: None, is_news: false }
     }
 
     fn or_short(self, words: impl Into<Cow<'static, str>>) -> Self {
@@ -130,6 +132,10 @@ impl Status {
         let label = only_provider.map(|provider| Label::short_or_you(scene, &provider));
         let short = label.as_ref().map_or("provider", |label| label.word(MIN_RESULT_WIDTH - text::width("→ ")));
         Self::new(Mark::Holder, format!("points to {pointee}")).or_short(format!("→ {short}"))
+    }
+
+    pub(super) fn new_holder() -> Self {
+        Self { is_news: true, ..Self::new(Mark::Holder, "has it now") }
     }
 
     pub(super) fn former_holder() -> Self {

@@ -124,7 +124,9 @@ impl<'a> KeyMap<'a> {
             return (tree, None);
         }
         if !self.is_guessed() {
-            add_bracket(&mut tree, copies.bracket(&closer_faults), scene.state.session.k);
+            let is_bare = self.role == Role::AboveChart;
+            let bracket = if is_bare { copies.bare_bracket(&closer_faults) } else { copies.bracket(&closer_faults) };
+            add_bracket(&mut tree, bracket, scene.state.session.k);
             // The chart may yet remove some nodes.
             if !scene.knows_all_nodes() && self.role != Role::AboveChart {
                 name_counted_nodes(&mut tree);

@@ -77,7 +77,8 @@ pub(super) fn arrange(tree: &Tree, room: Room, theme: &Theme) -> Drawing {
     for (index, column) in grid.columns.iter().enumerate() {
         tops.push(match column.shape {
             Shape::Pile => {
-                pile::draw(&mut drawing, &grid, index, labels::rows_below_ground(&grid, index, bracket.as_ref()))
+                let rows = labels::rows_below_ground(&grid, index, bracket.as_ref());
+                pile::draw(&mut drawing, &grid, index, grid.ground..grid.ground + rows)
             }
             Shape::Leaf | Shape::Empty | Shape::Center => leaf::draw(&mut drawing, &grid, index),
         });

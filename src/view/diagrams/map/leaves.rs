@@ -10,8 +10,8 @@ use super::{
     draw_pieces,
     key::name_counted_nodes,
     layout::{
-        lanes::{Extras, Lane, Lanes, LeafLabel, comfortable_leaf_count},
-        widths::MAX_NAMED_LEAVES,
+        lanes::{Extras, Lane, Lanes, LeafLabel, leaf_count},
+        widths::{MAX_NAMED_LEAVES, Widths},
     },
     mark::{self, Mark},
     table,
@@ -31,10 +31,11 @@ use crate::{
     },
 };
 use kadscope_engine::{
-    dht::{Distance, PeerId},
+    dht::{Distance, PeerId, Position},
     event::RecordKind,
     state::{
         Peer, PeerStatus, Query,
+        demo::{DistanceOrder, LifecycleState},
         previews::Preview,
         records::holders::{Holders, Holding, Providers, Subject},
     },
@@ -43,6 +44,7 @@ use kadscope_engine::{
 const BADGE: &str = " @ you ";
 /// From this width on, a value reads `has “bar”`.
 const MIN_WIDTH_FOR_VERB: usize = 13;
+const LONGEST_WORD: usize = "no copy".len();
 /// A narrower leaf has no room for the quotes around a value.
 const MIN_WIDTH_FOR_QUOTES: usize = 6;
 /// The rows call a node by a name of this length, even if its leaf has no room for it.
@@ -78,7 +80,8 @@ fn is_expendable(peer: &Peer) -> bool {
 /// Returns how many nodes the tree must have room for, or `None` if that is more than `limit` or this node is alone.
 pub(crate) fn count_nodes(scene: &Scene, limit: usize) -> Option<usize> {
     let count = if scene.knows_all_nodes() {
-        scene.demo.nodes.len()
+        let total = scene.demo.nodes.len();
+        (total - scene.demo.count(LifecycleState::Stopped)).max(total.min(2))
     } else {
         shown_peers(scene).next()?;
         1 + shown_peers(scene).filter(|peer| !is_expendable(peer)).take(limit).count().max(1)
@@ -86,17 +89,30 @@ pub(crate) fn count_nodes(scene: &Scene, limit: usize) -> Option<usize> {
     (2..=limit).contains(&count).then_some(count)
 }
 
-/// Removes the expendable peers of a small real network for which `width` has no room, those gone longest first.
-fn remove_surplus(scene: &Scene, tree: &mut Tree, width: usize) {
-    if scene.knows_all_nodes() || count_nodes(scene, MAX_NAMED_LEAVES).is_none() {
-        return;
+/// Returns the other nodes of a small network that get a leaf within `width` columns. Of the expendable peers, those
+/// gone longest give way first, and of a demo's stopped nodes, those farthest from the center.
+fn choose_others(scene: &Scene, center: Position, width: usize) -> Vec<Position> {
+    if scene.knows_all_nodes() {
+        let by_distance = scene.demo.by_distance(center, DistanceOrder::ClosestFirst, None);
+        let others =
+            by_distance.map(|index| &scene.demo.nodes[index]).filter(|node| node.peer != scene.state.session.peer);
+        let (mut stopped, running): (Vec<_>, Vec<_>) = others.partition(|node| node.state == LifecycleState::Stopped);
+        stopped.truncate(leaf_count(Widths::LEAST, width, MAX_NAMED_LEAVES).saturating_sub(1 + running.len()));
+        return running.iter().chain(&stopped).map(|node| node.position).collect();
     }
     let (mut expendable, servers): (Vec<&Peer>, Vec<&Peer>) = shown_peers(scene).partition(|peer| is_expendable(peer));
     expendable.sort_by_key(|peer| (Mark::has_left_or_is_unreachable(peer), Reverse(peer.gone_at)));
-    expendable.truncate(comfortable_leaf_count(width, MAX_NAMED_LEAVES).saturating_sub(1 + servers.len()));
+    expendable.truncate(leaf_count(Widths::ROOMY_LEAVES, width, MAX_NAMED_LEAVES).saturating_sub(1 + servers.len()));
+    servers.iter().chain(&expendable).map(|peer| peer.position).collect()
+}
 
-    let peers = servers.iter().chain(&expendable);
-    let mut distances: Vec<Distance> = peers.map(|peer| peer.position.distance(&tree.position)).collect();
+/// Removes the nodes of a small network for which `width` has no room.
+fn remove_surplus(scene: &Scene, tree: &mut Tree, width: usize) {
+    if count_nodes(scene, MAX_NAMED_LEAVES).is_none() {
+        return;
+    }
+    let others = choose_others(scene, tree.position, width);
+    let mut distances: Vec<Distance> = others.iter().map(|position| position.distance(&tree.position)).collect();
     if distances.iter().all(|distance| tree.nodes.contains_key(distance)) {
         distances.push(scene.state.position.distance(&tree.position));
         tree.keep_only(&distances);
@@ -123,11 +139,6 @@ impl<'a> Leaves<'a> {
         let answer = answer.unwrap_or_else(|| table::answer(scene, &tree));
         remove_surplus(scene, &mut tree, width);
 
-        // The words already say who has the record.
-        if let Some(bracket) = &mut tree.bracket {
-            bracket.subject = bracket.subject.replace(" known", "");
-            bracket.labels.clear();
-        }
         if !scene.knows_all_nodes() {
             name_counted_nodes(&mut tree);
         }
@@ -227,13 +238,12 @@ impl<'a> Leaves<'a> {
         };
         let glyph = if mark == Mark::ThisNode { Span::styled("●", theme.accent) } else { mark.to_span(theme) };
 
-        // Words of neighbors are two blanks apart, unless no wording is that short.
-        let roomy = most - 1;
-        let width = roomy.max("expired".len()).min(most);
+        // Words of neighbors are two blanks apart, unless that would shorten "no copy" to "none".
+        let most = if self.lanes.stands_alone(node) { most.max(LONGEST_WORD) } else { most };
+        let width = (most - 1).max(LONGEST_WORD).min(most);
         let (wordings, style) =
             self.condition(node, mark).or_else(|| self.describe_holding(node, width)).unwrap_or_default();
-        let fitting = |width| wordings.iter().find(|words| text::width(words) <= width);
-        let words = fitting(roomy).or_else(|| fitting(width)).cloned().unwrap_or_default();
+        let words = wordings.into_iter().find(|words| text::width(words) <= width).unwrap_or_default();
 
         let is_plain = matches!(mark, Mark::ThisNode | Mark::Connected | Mark::InTable | Mark::Plain);
         let is_explained = is_plain || (!words.is_empty() && mark != Mark::CutOffHolder);

@@ -98,7 +98,7 @@ fn write_counts(page: &mut PageWriter, scene: &Scene, query: &Query) {
     }
 
     if query.store_requests > 0 {
-        let stored = u32::try_from(query.stored_at.len()).unwrap_or(u32::MAX);
+        let stored = u32::try_from(query.acknowledged_by.len()).unwrap_or(u32::MAX);
         let results = [
             (stored, if query.kind.is_provide() { "sent" } else { "acknowledged" }),
             (query.failed_stores, "failed"),
@@ -177,7 +177,7 @@ fn write_records(page: &mut PageWriter, scene: &Scene, query: &Query) {
     }
 
     if query.store_requests > 0 {
-        page.field("stored on", &format_peers(scene, query.confirmed_stores(), 0));
+        page.field("stored on", &format_peers(scene, query.stored_on().collect::<Vec<_>>().iter(), 0));
     }
     if !query.outcome.closest.is_empty() {
         page.field("closest", &format_peers(scene, query.outcome.closest.iter(), 0));

@@ -15,7 +15,10 @@ use kadscope_engine::{
     format::pluralize,
     state::{
         Lookup, Query,
-        queries::lookup::{LookupPeer, PeerStage, StoreStatus},
+        queries::{
+            lookup::{LookupPeer, PeerStage},
+            query::StoreResult,
+        },
     },
 };
 
@@ -57,7 +60,7 @@ fn facts(scene: &Scene, query: &Query, lookup: &Lookup, peer: &LookupPeer) -> Ve
     } else if peer.is_late && peer.failure.is_none() {
         facts.push(format!("returned {returned} after the lookup had ended"));
     }
-    facts.extend(peer.store_status.map(|status| describe_store(query, status).to_owned()));
+    facts.extend(query.store_result(&peer.id).map(|result| describe_store(query, &result).to_owned()));
     facts.extend(describe_problem(scene, query, peer));
 
     let true_closest = query.truth.iter().flat_map(|truth| &truth.closest);
@@ -67,11 +70,15 @@ fn facts(scene: &Scene, query: &Query, lookup: &Lookup, peer: &LookupPeer) -> Ve
     facts
 }
 
-fn describe_store(query: &Query, status: StoreStatus) -> &'static str {
-    match status {
-        StoreStatus::Done if query.kind.is_provide() => "announcement sent",
-        StoreStatus::Done => "store acknowledged",
-        StoreStatus::Pending | StoreStatus::Failed => "store not acknowledged",
-        StoreStatus::NotSent => "store not sent: the connection had closed",
+fn describe_store(query: &Query, result: &StoreResult) -> &'static str {
+    match result {
+        StoreResult::Acknowledged | StoreResult::AcknowledgedLate if query.kind.is_provide() => "announcement sent",
+        StoreResult::Acknowledged | StoreResult::AcknowledgedLate => "store acknowledged",
+        StoreResult::Stored => "store confirmed",
+        StoreResult::Unconfirmed => "store acknowledged, but not confirmed",
+        StoreResult::KeptOther => "kept another value",
+        StoreResult::Declined => "store declined",
+        StoreResult::Pending | StoreResult::Failed(_) => "store not acknowledged",
+        StoreResult::NotSent => "store not sent: the connection had closed",
     }
 }

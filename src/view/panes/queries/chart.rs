@@ -22,7 +22,7 @@ mod headline;
 mod room;
 mod rows;
 
-use ratatui::layout::Rect;
+use ratatui::layout::{Rect, Size};
 
 use self::{groups::Narrator, room::Room};
 use super::is_browsed;
@@ -40,9 +40,6 @@ use crate::{
 };
 use kadscope_engine::{dht::Kind, state::Query};
 
-/// The columns that a pane's borders and padding take.
-const FRAME_WIDTH: u16 = 4;
-
 pub(crate) struct Chart<'a> {
     scene: &'a Scene<'a>,
     /// The query of this node that the headline is about.
@@ -55,27 +52,32 @@ pub(crate) struct Chart<'a> {
 impl<'a> Chart<'a> {
     /// Returns `None` unless something has happened, nobody has asked for another figure, and the chart fits.
     pub(crate) fn new(canvas: &Canvas, area: Rect, scene: &'a Scene<'a>) -> Option<Self> {
-        let Scene { state, ui, .. } = *scene;
-        let needs_lookup = is_browsed(scene)
-            || ui.lookup_view() != LookupView::Diagram
-            || ui.guess().is_some()
-            || scene.hides.idle_hint;
-        if needs_lookup {
+        Self::with_size(room::usual_size(canvas, area), scene)
+    }
+
+    fn with_size(size: Size, scene: &'a Scene<'a>) -> Option<Self> {
+        if needs_lookup(scene) {
             return None;
         }
-        let room = Room::new(canvas, area, scene)?;
-        state.log_groups().next()?;
+        let room = Room::new(size, scene)?;
+        scene.state.log_groups().next()?;
 
         let (query, target) = subject(scene);
         // Without a key, a demo has more to tell with the tree of this node's buckets.
         (target.is_some() || !scene.knows_all_nodes()).then_some(Self { scene, query, target, room })
     }
 
-    /// Returns whether the chart would be drawn if the pane with this `area` were zoomed.
-    pub(super) fn fits_if_zoomed(canvas: &Canvas, area: Rect, scene: &Scene) -> bool {
+    /// Returns whether the chart would be drawn if the Queries pane were zoomed.
+    pub(super) fn fits_if_zoomed(canvas: &Canvas, scene: &Scene) -> bool {
         let is_shared = canvas.layout.arrangement == Arrangement::Stacked && !scene.ui.is_zoomed();
-        let zoomed = Rect { width: canvas.frame.area().width.saturating_sub(FRAME_WIDTH), ..area };
-        is_shared && scene.ui.focus().is_at_prompt() && Chart::new(canvas, zoomed, scene).is_some()
+        let size = room::bare_size(canvas.frame.area());
+        is_shared && scene.ui.focus().is_at_prompt() && Chart::with_size(size, scene).is_some()
+    }
+
+    /// Returns whether the chart fits into the window only without the header, the footer and the frames.
+    pub(crate) fn needs_whole_window(window: Rect, scene: &Scene) -> bool {
+        Room::new(room::zoomed_size(window), scene).is_none()
+            && Chart::with_size(room::bare_size(window), scene).is_some()
     }
 
     /// Draws the chart, and returns its legend.
@@ -97,6 +99,12 @@ impl<'a> Chart<'a> {
         let legend = leaves.draw(canvas, top, extras);
         if leaves.has_piles() { rows::legend(scene).drawn_in(canvas, bottom).merged(legend) } else { legend }
     }
+}
+
+/// Returns whether the user or a script has asked for another figure.
+pub(super) fn needs_lookup(scene: &Scene) -> bool {
+    let ui = scene.ui;
+    is_browsed(scene) || ui.lookup_view() != LookupView::Diagram || ui.guess().is_some() || scene.hides.idle_hint
 }
 
 /// Returns the query that the headline is about, and the key of the tree.

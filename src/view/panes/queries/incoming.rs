@@ -112,7 +112,7 @@ impl Activity {
         Self { at, peer: request.from, predicate: describe(scene, request), target }
     }
 
-    fn from_turnover(&Turnover { at, peer, kind }: &Turnover) -> Self {
+    fn from_turnover(&Turnover { at, peer, kind, .. }: &Turnover) -> Self {
         let predicate = match kind {
             TurnoverKind::Joined => "joined".to_owned(),
             TurnoverKind::Back => "is back".to_owned(),

@@ -313,7 +313,7 @@ mod slow {
             {
                 let output = network.run_ok(&line).await;
                 let query = last_query(&network).clone();
-                assert!(!query.stored_at.is_empty(), "{output}");
+                assert!(!query.acknowledged_by.is_empty(), "{output}");
 
                 // Provider announcements are not acknowledged, so they may still be in flight.
                 let holders = |network: &NodeHarness| -> BTreeSet<PeerId> {
@@ -321,7 +321,7 @@ mod slow {
                     demo.holders(holding, &query.key).map(|node_index| demo.nodes[node_index].peer).collect()
                 };
                 within_deadline("the holders", async {
-                    while !query.stored_at.is_subset(&holders(&network)) {
+                    while !query.acknowledged_by.is_subset(&holders(&network)) {
                         network.demo.changed().await.expect("the network should be running");
                     }
                 })

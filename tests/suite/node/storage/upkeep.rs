@@ -347,7 +347,7 @@ async fn many_simultaneous_gets_return_the_newest_value() {
         // On a starved machine, requests do time out. The result must then show that a holder was not heard.
         if get.best_value().is_none_or(|(value, _)| value != b"new") {
             assert!(Instant::now() >= earliest_timeout, "no request can have timed out yet: {get:?}");
-            assert!(!get.unchecked.is_empty() || get.responses < 3, "{get:?}");
+            assert!(!get.unchecked().is_empty() || get.responses < 3, "{get:?}");
         }
     }
 }

@@ -54,7 +54,7 @@ pub(super) fn copies_verdict(query: &Query, state: &State) -> Verdict {
         append_local_copy(&mut text, query, copies, best_value, state);
     }
     append_differing_values(&mut text, query, copies, best_value);
-    append_group(&mut text, &query.unchecked, "did not report its version", "did not report their versions");
+    append_group(&mut text, query.unchecked(), "did not report its version", "did not report their versions");
     append_peers_without_copy(&mut text, query, copies, expected.as_deref());
     append_undialable_peers(&mut text, copies);
     if let Some(expired) = describe_expired_copies(query, state) {

@@ -11,11 +11,12 @@ use super::{
 };
 use crate::{
     dht::{Failure, PHASE_TIMEOUT, PeerId, SignedValue, describe_record_value, newest::Criterion},
-    event::{StoreCheck, Verdict, verdict::OutcomeCode},
+    event::{Verdict, verdict::OutcomeCode},
     format::{Message, format_peer_count, format_value, inflect, pluralize, preview_value_with_limit},
     state::{
         FoundValue, Query, State,
-        queries::lookup::{LookupPeer, PeerStage, StoreStatus},
+        diagnosis::query::Refusal,
+        queries::{lookup::PeerStage, query::StoreResult},
     },
 };
 
@@ -57,7 +58,7 @@ pub(super) fn get_verdict(query: &Query, state: &State) -> Verdict {
         text += Message::from(", but ") + Message::from(cause).into_cause();
     }
     let criterion = query.choose_value().and_then(|choice| choice.criterion);
-    if query.differs_only_here() && criterion == Some(Criterion::Version) && query.unchecked.is_empty() {
+    if query.differs_only_here() && criterion == Some(Criterion::Version) && query.unchecked().is_empty() {
         text += Message::from(". This node's copy was older: ") + format_other_values(query, value);
     } else if has_other_values {
         let is_signed = SignedValue::decode(&query.key, value).is_some();
@@ -67,10 +68,10 @@ pub(super) fn get_verdict(query: &Query, state: &State) -> Verdict {
         if let Some(reason) = criterion.and_then(|criterion| explain_choice(query, criterion)) {
             let _ = write!(text, ". {reason}");
         }
-        if !query.unchecked.is_empty() {
-            text += Message::from(". Unchecked: ") + Message::list(&query.unchecked, MAX_LISTED_HOLDERS, 0);
+        if !query.unchecked().is_empty() {
+            text += Message::from(". Unchecked: ") + Message::list(query.unchecked(), MAX_LISTED_HOLDERS, 0);
             text.push_str(inflect(
-                query.unchecked.len(),
+                query.unchecked().len(),
                 " did not report its version",
                 " did not report their versions",
             ));
@@ -233,15 +234,13 @@ pub(super) fn put_verdict(query: &Query, state: &State) -> Verdict {
     } else if holder_count == 0 {
         let _ = write!(text, "; {local_result}");
         if !query.outcome.timed_out && query.program_fault.is_none() {
-            text.push_str(results.refusal_hint());
+            text.push_str(results.refusal_hint(query, state));
         }
     }
 
     let mut cause = results.failures.cause_suffix();
     // kadscope's own nodes check such a peer instead.
-    let timed_out =
-        |peer: &LookupPeer| peer.store_status == Some(StoreStatus::Failed) && peer.failure == Some(Failure::TimedOut);
-    if state.is_tapped() && query.lookup_peers().any(timed_out) {
+    if state.is_tapped() && query.store_results().any(|(_, result)| result == StoreResult::Failed(Failure::TimedOut)) {
         cause.push_str(". A peer that responds to the lookup but not to the store may be full");
     }
     if code != OutcomeCode::QuorumMissed {
@@ -303,8 +302,6 @@ struct StoreResults {
     acknowledged: usize,
     /// The peers that acknowledged the value, but did not have it when checked.
     falsely_acknowledged: usize,
-    /// Those of them that had a different value.
-    kept_other_value: usize,
     /// The peers that acknowledged the value, but neither confirmed its version nor returned it when checked.
     unchecked: usize,
     unacknowledged: CheckCounts,
@@ -334,53 +331,37 @@ impl CheckCounts {
 
 impl StoreResults {
     fn from_query(query: &Query) -> Self {
-        let check_result = |peer: &PeerId| query.store_checks.as_ref().and_then(|checks| checks.get(peer)).copied();
-
         let mut unacknowledged = CheckCounts::default();
         let mut failures = Vec::new();
-        for peer in query.lookup_peers().filter(|peer| peer.store_status == Some(StoreStatus::Failed)) {
-            let check = check_result(&peer.id).unwrap_or(StoreCheck::Unknown);
-            // A peer that only closed the stream is still reachable. If the whole connection closed, the value may
-            // never have arrived, so its absence is not a refusal.
-            match (check, peer.failure.as_ref()) {
-                (StoreCheck::Unknown, Some(Failure::Reset)) => unacknowledged.unknown += 1,
-                (StoreCheck::Unknown, failure) | (StoreCheck::Missing, failure @ Some(Failure::Closed)) => {
-                    failures.extend(failure);
-                }
-                (StoreCheck::Same, _) => unacknowledged.same_value += 1,
-                (StoreCheck::Different, _) => unacknowledged.other_value += 1,
-                (StoreCheck::Missing, _) => unacknowledged.no_value += 1,
-            }
-        }
-        let failure_count =
-            query.failed_stores.saturating_sub(u32::try_from(unacknowledged.total()).unwrap_or(u32::MAX));
-
         let mut falsely_acknowledged = 0;
         let mut unchecked = 0;
-        for peer in &query.stored_at {
-            match check_result(peer) {
-                Some(StoreCheck::Same) => {}
-                // A kadscope peer replaces its value only on the version request that follows `PUT_VALUE`. That request
-                // failed, so an old or missing value is not a refusal.
-                _ if query.unchecked.contains(peer) => unchecked += 1,
-                Some(StoreCheck::Different | StoreCheck::Missing) => falsely_acknowledged += 1,
-                Some(StoreCheck::Unknown) | None => {}
+        for (peer, result) in query.store_results() {
+            match (query.acknowledged_by.contains(&peer), result) {
+                (true, StoreResult::KeptOther | StoreResult::Declined) => falsely_acknowledged += 1,
+                (_, StoreResult::Unconfirmed) => unchecked += 1,
+                (false, StoreResult::Stored) => unacknowledged.same_value += 1,
+                (false, StoreResult::KeptOther) => unacknowledged.other_value += 1,
+                (false, StoreResult::Declined) => unacknowledged.no_value += 1,
+                // A peer that only closed the stream is still reachable.
+                (_, StoreResult::Failed(Failure::Reset)) => unacknowledged.unknown += 1,
+                (_, StoreResult::Failed(failure)) => failures.push(failure),
+                _ => {}
             }
         }
 
-        let has_kept_other_value =
-            |peer: &&PeerId| check_result(peer) == Some(StoreCheck::Different) && !query.unchecked.contains(peer);
-
+        // A reply to the version can settle a request that is still open.
+        let failed = query.failed_stores as usize;
+        let settled = unacknowledged.total() + failures.len();
+        let failure_count = failures.len().max(failed.saturating_sub(unacknowledged.total())).min(failed);
         Self {
             requests: query.store_requests as usize,
-            acknowledged: query.stored_at.len(),
+            acknowledged: query.acknowledged_by.len(),
             falsely_acknowledged,
-            kept_other_value: query.stored_at.iter().filter(has_kept_other_value).count(),
             unchecked,
             unacknowledged,
-            failures: FailureSummary::new(failure_count, failures.into_iter()),
+            failures: FailureSummary::new(u32::try_from(failure_count).unwrap_or(u32::MAX), failures.iter()),
             unsent: query.unsent_stores,
-            pending: query.pending_stores(),
+            pending: query.pending_stores().saturating_sub(settled.saturating_sub(failed)),
             timed_out: query.outcome.timed_out,
         }
     }
@@ -407,17 +388,22 @@ impl StoreResults {
     }
 
     /// Explains why peers might have refused the value. The text is empty unless refusals were the only problem.
-    fn refusal_hint(&self) -> &'static str {
-        if !self.has_only_refusals() {
-            ""
-        } else if self.kept_other_value > 0 && self.kept_other_value == self.falsely_acknowledged {
-            ". The peers kept a different value, which another node may have put at the same time; run `get` to see it"
-        } else if matches!(self.unacknowledged, CheckCounts { other_value: 1.., no_value: 0, unknown: 0, .. }) {
-            ". Some implementations keep an existing value: py-libp2p always, and js-libp2p if its selector ranks \
-             the new one lower"
-        } else {
-            ". Peers refuse a value if their store is full or they cannot validate the key (most accept only \
-             /pk/… and /ipns/…)"
+    fn refusal_hint(&self, query: &Query, state: &State) -> &'static str {
+        match state.diagnose_refusal(query) {
+            _ if !self.has_only_refusals() => "",
+            Some(Refusal::Race) => {
+                ". The peers kept a different value, which another node may have put at the same time; run `get` to \
+                 see it"
+            }
+            Some(Refusal::KeepsExisting) => {
+                ". Some implementations keep an existing value: py-libp2p always, and js-libp2p if its selector ranks \
+                 the new one lower"
+            }
+            Some(Refusal::Full) => ". A kadscope peer declines a value if its store or its disk is full",
+            Some(Refusal::FullOrInvalid) | None => {
+                ". Peers refuse a value if their store is full or they cannot validate the key (most accept only \
+                 /pk/… and /ipns/…)"
+            }
         }
     }
 

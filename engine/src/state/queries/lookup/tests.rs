@@ -448,7 +448,7 @@ fn bootstrap_keeps_its_last_lookups() {
     for index in 0..30u64 {
         for phase in [Phase::Asked { after_dial: false }, Phase::Answered { closer: vec![], unroutable: 0 }] {
             let message = Rpc { key: Some(Key::new(index.to_string())), ..rpc(RpcKind::FindNode, peer, phase) };
-            assert!(queries.on_rpc(&message, &peers, None, at_secs(index)));
+            assert!(queries.update(id, |query| query.on_rpc(&message, &peers, None, at_secs(index))));
         }
     }
     let query = queries.get(id).expect("the query should exist");
@@ -474,7 +474,7 @@ fn lookup_requests_are_counted_apart_from_stores() {
     let lookup = Lookup::new(key(), &known_peers, &peers, 3, 3, at_secs(0));
     queries.on_started(Query::new(QueryId(1), Kind::Put, key(), Cause::Command(1), lookup, 1, at_secs(0)));
     let mut apply_and_count = |rpc: Rpc, now| {
-        assert!(queries.on_rpc(&rpc, &known_peers, None, now));
+        assert!(queries.update(QueryId(1), |query| query.on_rpc(&rpc, &known_peers, None, now)));
         queries.get(QueryId(1)).expect("the query should exist").counts(now)
     };
     let request = || Phase::Asked { after_dial: false };

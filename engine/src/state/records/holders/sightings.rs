@@ -11,14 +11,11 @@ use std::{borrow::Cow, collections::BTreeMap, sync::Arc, time::Duration};
 use super::{Holding, NodeHolding, Subject};
 use crate::{
     dht::{Digest, Key, Kind, PeerId, QueryId, RpcKind, Timestamp},
-    event::{KeyReport, PeerCopy, RecordKind, StoreCheck},
+    event::{KeyReport, PeerCopy, RecordKind},
     state::{
         HashMap, Peer, Query, State,
         previews::preview,
-        queries::{
-            MAX_EXAMINED_QUERIES,
-            lookup::{PeerStage, StoreStatus},
-        },
+        queries::{MAX_EXAMINED_QUERIES, lookup::PeerStage, query::StoreResult},
         records::RecordEntry,
     },
 };
@@ -466,29 +463,32 @@ impl State {
         if self.ignores_announcement(query, peer) {
             return Sighting::new(end, Holding::Nothing, "ignores the announcement");
         }
-        let status = query.lookup().and_then(|lookup| lookup.peer(peer)?.store_status);
-        let announced_at = (status != Some(StoreStatus::Failed)).then_some(end);
+        let announced_at = (!matches!(query.store_result(peer), Some(StoreResult::Failed(_)))).then_some(end);
         Sighting { announced_at, ..Sighting::new(end, Holding::Unchecked, "not checked") }
     }
 
     fn store_sightings(&self, query: &Query, own: Option<&RecordEntry>, end: Timestamp) -> Vec<(PeerId, Sighting)> {
         let own_expiry = own.and_then(|record| record.expires_at);
         let expiry = own_expiry.unwrap_or(query.started.after(self.session.record_ttl));
-        let checks = query.store_checks.iter().flatten();
-        let to_sighting = |peer: &PeerId| match query.store_checks.as_ref().and_then(|checks| checks.get(peer)) {
-            _ if query.is_attacker(peer) => Sighting::new(end, Holding::Nothing, "discarded the record"),
-            _ if query.kind.is_provide() => self.announcement_sighting(query, peer, end),
-            Some(StoreCheck::Different) => Sighting::new(end, Holding::OtherValue, "kept another value"),
-            Some(StoreCheck::Missing) => Sighting::new(end, Holding::Nothing, "did not store the value"),
-            Some(StoreCheck::Unknown) | None if query.unchecked.contains(peer) || !query.stored_at.contains(peer) => {
-                Sighting::new(end, Holding::Unchecked, "did not confirm the value")
-            }
-            _ => Sighting {
-                expires_at: self.can_expire(peer, own.and_then(|record| record.publisher)).then_some(expiry),
-                ..Sighting::new(end, Holding::Copy, "acknowledged the value")
-            },
+        let to_sighting = |peer: &PeerId, result: StoreResult| {
+            let was_reached = query.acknowledged_by.contains(peer) || query.outcome.unconfirmed.contains(peer);
+            Some(match result {
+                StoreResult::Pending | StoreResult::NotSent | StoreResult::AcknowledgedLate => return None,
+                StoreResult::Failed(_) if !was_reached => return None,
+                _ if query.is_attacker(peer) => Sighting::new(end, Holding::Nothing, "discarded the record"),
+                _ if query.kind.is_provide() => self.announcement_sighting(query, peer, end),
+                StoreResult::KeptOther => Sighting::new(end, Holding::OtherValue, "kept another value"),
+                StoreResult::Declined => Sighting::new(end, Holding::Nothing, "did not store the value"),
+                StoreResult::Failed(_) | StoreResult::Unconfirmed => {
+                    Sighting::new(end, Holding::Unchecked, "did not confirm the value")
+                }
+                StoreResult::Acknowledged | StoreResult::Stored => Sighting {
+                    expires_at: self.can_expire(peer, own.and_then(|record| record.publisher)).then_some(expiry),
+                    ..Sighting::new(end, Holding::Copy, "acknowledged the value")
+                },
+            })
         };
-        query.stored_at.iter().chain(checks.map(|(peer, _)| peer)).map(|peer| (*peer, to_sighting(peer))).collect()
+        query.store_results().filter_map(|(peer, result)| Some((peer, to_sighting(&peer, result)?))).collect()
     }
 }
 

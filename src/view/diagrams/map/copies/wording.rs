@@ -59,15 +59,26 @@ impl Copies<'_> {
         !self.closest.contains(&state.session.peer) && self.closest.last().is_some_and(is_farther)
     }
 
+    fn bracket_subject(&self, qualifier: Option<Qualifier>) -> String {
+        let total = self.closest.len();
+        match qualifier {
+            Some(Qualifier::Other) => format!("{total} closest besides you"),
+            _ if self.is_this_node_skipped() => format!("{total} {} peers", format_closest(qualifier)),
+            _ => format!("{total} {}", format_closest(qualifier)),
+        }
+    }
+
+    /// Returns the bracket for a tree whose leaves say who has the record, and whose heading says "known".
+    pub(in crate::view::diagrams::map) fn bare_bracket(&self, closer_faults: &[Mark]) -> Bracket {
+        let qualifier = self.qualifier(closer_faults).filter(|qualifier| *qualifier != Qualifier::Known);
+        Bracket { subject: self.bracket_subject(qualifier), labels: Vec::new(), ..self.bracket(closer_faults) }
+    }
+
     pub(in crate::view::diagrams::map) fn bracket(&self, closer_faults: &[Mark]) -> Bracket {
         let total = self.closest.len();
         let held = self.count_closest(|peer| self.has_copy(peer));
         let qualifier = self.qualifier(closer_faults);
-        let subject = match qualifier {
-            Some(Qualifier::Other) => format!("{total} closest besides you"),
-            _ if self.is_this_node_skipped() => format!("{total} {} peers", format_closest(qualifier)),
-            _ => format!("{total} {}", format_closest(qualifier)),
-        };
+        let subject = self.bracket_subject(qualifier);
         let unchecked = self.count_closest(|peer| !self.is_checked(peer));
         if held == 0 && (!self.is_expected() || unchecked > 0) {
             return Bracket { subject, labels: Vec::new(), is_warning: false };

@@ -26,7 +26,7 @@ pub(super) struct PlannedBracket {
 }
 
 impl PlannedBracket {
-    fn cells(&self) -> Range<usize> {
+    pub(super) fn cells(&self) -> Range<usize> {
         self.x..self.x + self.line.width()
     }
 }

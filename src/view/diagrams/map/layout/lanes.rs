@@ -73,6 +73,7 @@ pub(in crate::view::diagrams::map) struct Lanes {
     /// The lanes from left to right.
     pub(crate) list: Vec<Lane>,
     pub(crate) width: usize,
+    own: PeerId,
     columns: Vec<Column>,
     widths: Widths,
     /// Whether the names take turns on two rows, because some are wider than their leaves.
@@ -99,7 +100,7 @@ impl Lanes {
             start = Some(first + pitch);
         }
         let width = width.min(widths.total(count));
-        Self { list: lanes, width, columns, widths, is_staggered: count.piles == 0 && name_width >= widths.leaf }
+        Self { list: lanes, width, own, columns, widths, is_staggered: count.piles == 0 && name_width >= widths.leaf }
     }
 
     /// Returns the columns that a leaf has for words.
@@ -109,6 +110,19 @@ impl Lanes {
 
     pub(crate) fn name_width(&self) -> usize {
         if self.is_staggered { MIN_NAME_WIDTH } else { self.leaf_width().min(MAX_NAME_WIDTH) }
+    }
+
+    /// Returns whether a node is this one, and has no other leaf beside it.
+    pub(crate) fn stands_alone(&self, node: &PeerId) -> bool {
+        *node == self.own && self.beside_own().all(|lane| lane.node.is_none())
+    }
+
+    fn beside_own(&self) -> impl Iterator<Item = &Lane> {
+        self.list.array_windows().filter_map(|[left, right]| match Some(self.own) {
+            own if left.node == own => Some(right),
+            own if right.node == own => Some(left),
+            _ => None,
+        })
     }
 
     /// Returns the pile that has the node at this distance from the center.
@@ -136,6 +150,19 @@ impl Lanes {
         grid
     }
 
+    /// Returns the rows for the names and marks below a pile. Beside this node, they begin below its name and words, or
+    /// `@ you ■ n0` would read as "you are n0".
+    fn note_rows(&self, grid: &Grid, column: usize) -> Range<usize> {
+        let end = grid.ground + grid.label_rows;
+        if !self.beside_own().any(|lane| lane.column == column) {
+            return grid.ground..end;
+        }
+        let span = &grid.spans[column];
+        let bracket = labels::plan_bracket(grid).map(|bracket| bracket.cells());
+        let has_spare_row = bracket.is_some_and(|cells| span.end < cells.start || cells.end < span.start);
+        if has_spare_row { grid.ground + 2..end + 1 } else { grid.ground + 1..end }
+    }
+
     fn span_of(&self, column: usize) -> Range<usize> {
         let lanes = self.list.iter().filter(|lane| lane.column == column);
         // The stem of a column with two lanes leads to the pile.
@@ -161,7 +188,9 @@ impl Lanes {
             draw_leaf(&mut drawing, &grid, lane, label, is_lowered);
         }
 
-        let tops: Vec<usize> = (0..grid.columns.len()).map(|index| draw_column(&mut drawing, &grid, index)).collect();
+        let tops: Vec<usize> = (0..grid.columns.len())
+            .map(|index| draw_column(&mut drawing, &grid, index, self.note_rows(&grid, index)))
+            .collect();
         forks::draw(&mut drawing, &grid, &tops);
         for lane in self.list.iter().filter(|lane| lane.span != grid.spans[lane.column]) {
             forks::draw_side_stem(&mut drawing, &grid, lane.column, lane.x());
@@ -202,9 +231,9 @@ fn order_lanes(tree: &mut Tree, columns: &mut [Column], own: PeerId) -> Vec<(usi
 }
 
 /// Draws a column unless it has a node's label, and returns the row at which its stem ends.
-fn draw_column(drawing: &mut Drawing, grid: &Grid, index: usize) -> usize {
+fn draw_column(drawing: &mut Drawing, grid: &Grid, index: usize, note_rows: Range<usize>) -> usize {
     match grid.columns[index].shape {
-        Shape::Pile => pile::draw(drawing, grid, index, grid.label_rows),
+        Shape::Pile => pile::draw(drawing, grid, index, note_rows),
         Shape::Empty => {
             let top = grid.fork_y_of(index) + 1;
             drawing.put_centered(grid, index, top, Span::styled("empty", grid.theme.quiet));
@@ -255,8 +284,7 @@ fn draw_labels(drawing: &mut Drawing, grid: &Grid) {
     }
 }
 
-/// Returns how many leaves fit into `width` columns with room to spare.
-pub(in crate::view::diagrams::map) fn comfortable_leaf_count(width: usize, most: usize) -> usize {
-    let widths = Widths { leaf: Widths::COMFORTABLE.leaf, ..Widths::LEAST };
+/// Returns how many leaves fit into `width` columns.
+pub(in crate::view::diagrams::map) fn leaf_count(widths: Widths, width: usize, most: usize) -> usize {
     (2..=most).rfind(|leaves| widths.total(LaneCount { leaves: *leaves, piles: 0 }) <= width).unwrap_or(2)
 }

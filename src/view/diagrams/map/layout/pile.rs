@@ -6,7 +6,7 @@
 //!
 //! `is_above_you` means that this node belongs to the pile, and is named "you" directly below it.
 
-use std::{collections::BTreeMap, iter};
+use std::{collections::BTreeMap, iter, ops::Range};
 
 use ratatui::text::{Line, Span};
 
@@ -53,8 +53,8 @@ struct Pile<'a> {
     note_end: usize,
 }
 
-/// Draws a pile with at most `rows_below_ground` rows below the ground, and returns the row at which its stem ends.
-pub(super) fn draw(drawing: &mut Drawing, grid: &Grid, index: usize, rows_below_ground: usize) -> usize {
+/// Draws a pile with its notes in `note_rows`, and returns the row at which its stem ends.
+pub(super) fn draw(drawing: &mut Drawing, grid: &Grid, index: usize, note_rows: Range<usize>) -> usize {
     let column = &grid.columns[index];
     let tree = grid.tree;
     let mut pile = Pile {
@@ -63,8 +63,8 @@ pub(super) fn draw(drawing: &mut Drawing, grid: &Grid, index: usize, rows_below_
         count: column.count,
         nodes: column.nodes(tree),
         tallies: column.tallies(tree),
-        note_y: grid.ground,
-        note_end: grid.ground + rows_below_ground,
+        note_y: note_rows.start,
+        note_end: note_rows.end,
     };
 
     let level = &tree.levels[usize::from(*column.cpls.end())];

@@ -56,6 +56,7 @@ impl Widths {
     pub(crate) const LEAST: Self = Self { left: 12, leaf: 6, pile: 5, right: 22 };
     /// The widths that must remain if nodes get leaves that they can do without.
     pub(crate) const COMFORTABLE: Self = Self { left: 14, leaf: 8, pile: 7, right: 28 };
+    pub(crate) const ROOMY_LEAVES: Self = Self { leaf: Self::COMFORTABLE.leaf, ..Self::LEAST };
 
     /// Returns the least widths for a tree with piles, whose leaves need room for an ID.
     pub(crate) fn beside_piles(id_width: usize) -> Self {

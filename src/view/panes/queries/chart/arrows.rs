@@ -19,18 +19,17 @@ use kadscope_engine::{
     format::pluralize,
     state::{
         Query,
-        log::{Entry, Received, Request, Response, Stage},
+        log::{Entry, Received},
+        queries::query::{RequestReport, Response, Stage, StoreResult},
     },
 };
 
 pub(super) struct Arrow {
     pub(super) from: PeerId,
     pub(super) to: PeerId,
-    pub(super) message: Message,
+    pub(super) cargo: Cargo,
     /// The part of its query that the request belongs to.
     pub(super) stage: Option<Stage>,
-    /// The peer that first suggested the recipient.
-    pub(super) referrer: Option<PeerId>,
     pub(super) outcome: Outcome,
     /// The rest of a sentence about the recipient, longest first.
     pub(super) wordings: Vec<String>,
@@ -39,8 +38,9 @@ pub(super) struct Arrow {
     pub(super) importance: Importance,
 }
 
+/// What an arrow carries.
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub(super) enum Message {
+pub(super) enum Cargo {
     Request(RpcKind),
     /// This many values were handed over, which takes no Kademlia message.
     Values(usize),
@@ -54,8 +54,10 @@ pub(super) enum Outcome {
     Failed,
     /// The recipient has stored the record, or returned it.
     Record,
-    /// The recipient has returned this peer, which is closer to the key.
-    Suggested(PeerId),
+    /// The lookup has asked other peers because of the response.
+    Suggested,
+    /// The result came after another node had been selected.
+    Unseen,
     Other,
 }
 
@@ -76,44 +78,32 @@ fn describe(outcome: Outcome, wordings: &[&str]) -> Description {
 }
 
 impl Arrow {
-    fn new(from: PeerId, to: PeerId, message: Message, (outcome, wordings): Description) -> Self {
+    fn new(from: PeerId, to: PeerId, cargo: Cargo, (outcome, wordings): Description) -> Self {
         let importance = Importance::Result;
-        Self {
-            from,
-            to,
-            message,
-            stage: None,
-            referrer: None,
-            outcome,
-            wordings,
-            time: None,
-            is_slow: false,
-            importance,
-        }
+        Self { from, to, cargo, stage: None, outcome, wordings, time: None, is_slow: false, importance }
     }
 
     pub(super) fn for_handover(node: PeerId, peer: PeerId, direction: Direction, count: usize) -> Self {
         let (from, to) = if direction == Direction::Out { (node, peer) } else { (peer, node) };
         let words = if count == 1 { "got it" } else { "got them" };
-        Self::new(from, to, Message::Values(count), describe(Outcome::Record, &[words]))
+        Self::new(from, to, Cargo::Values(count), describe(Outcome::Record, &[words]))
     }
 
     pub(super) fn for_received(node: PeerId, request: &Received) -> Self {
-        Self::new(request.from, node, Message::Request(request.kind), describe_received(request))
+        Self::new(request.from, node, Cargo::Request(request.kind), describe_received(request))
     }
 
-    pub(super) fn for_sent(scene: &Scene, leaves: &Leaves, query: &Query, entry: &Entry, request: &Request) -> Self {
-        let description = describe_sent(scene, leaves, query, entry, request);
+    pub(super) fn for_sent(referrals: &Referrals, entry: &Entry, request: &RequestReport) -> Self {
+        let description = describe_sent(referrals, entry, request);
         let is_slow = request.is_slow || request.response == Response::Failed(Failure::TimedOut);
-        let is_plain = matches!(description.0, Outcome::Suggested(_) | Outcome::Other) && !is_slow;
+        let is_plain = matches!(description.0, Outcome::Suggested | Outcome::Other) && !is_slow;
         let is_lookup = matches!(request.stage, Stage::Hop(_));
         Self {
             stage: Some(request.stage),
-            referrer: if is_lookup { request.referrer } else { None },
             time: request.time,
             is_slow,
             importance: if is_plain && is_lookup { Importance::DeadEnd } else { Importance::Result },
-            ..Self::new(entry.node, request.to, Message::Request(request.kind), description)
+            ..Self::new(entry.node, request.to, Cargo::Request(request.kind), description)
         }
     }
 
@@ -134,7 +124,7 @@ impl Arrow {
                 (_, false) => (RpcKind::FindNode, hop),
             };
             let description = describe(Outcome::Next, &["is next"]);
-            let arrow = Self::new(scene.state.session.peer, peer, Message::Request(kind), description);
+            let arrow = Self::new(scene.state.session.peer, peer, Cargo::Request(kind), description);
             arrows.push(Self { stage: Some(stage), ..arrow });
         }
         arrows
@@ -159,33 +149,103 @@ pub(super) fn mark_path(query: &Query, arrows: &mut [Arrow]) {
     }
 }
 
-fn describe_sent(scene: &Scene, leaves: &Leaves, query: &Query, entry: &Entry, request: &Request) -> Description {
+/// Whom a query has asked because of whose response.
+pub(super) struct Referrals<'a> {
+    scene: &'a Scene<'a>,
+    leaves: &'a Leaves<'a>,
+    query: &'a Query,
+    /// The peers that have an arrow in the lookup, with their referrers.
+    asked: Vec<(PeerId, Option<PeerId>)>,
+}
+
+impl<'a> Referrals<'a> {
+    pub(super) fn new(scene: &'a Scene<'a>, leaves: &'a Leaves<'a>, query: &'a Query, is_followed: bool) -> Self {
+        let drawn = query.reports().filter(|request| matches!(request.stage, Stage::Hop(_)) && has_arrow(request));
+        let mut asked: Vec<(PeerId, Option<PeerId>)> = drawn.map(|request| (request.to, request.referrer)).collect();
+        if let Some(lookup) = query.lookup().filter(|_| is_followed) {
+            let next = next_peers(scene, query).into_iter().filter(|peer| !lookup.has_response_from(peer));
+            asked.extend(next.filter_map(|peer| Some((peer, lookup.peer(&peer)?.referrer))));
+        }
+        Self { scene, leaves, query, asked }
+    }
+
+    /// Describes a response without a record. `closer` is its best referral.
+    fn describe(&self, request: &RequestReport, closer: Option<PeerId>) -> Description {
+        let mut followed: Vec<String> = Vec::new();
+        for (peer, _) in self.asked.iter().filter(|(_, referrer)| *referrer == Some(request.to)) {
+            let name = self.leaves.name(peer);
+            // Each lookup of a bootstrap may ask the same peer.
+            if !followed.contains(&name) {
+                followed.push(name);
+            }
+        }
+        if !followed.is_empty() {
+            let list = |shown: usize| match followed.len() - shown {
+                0 => format!("suggested {}", followed.join(", ")),
+                more => format!("suggested {} +{more}", followed[..shown].join(", ")),
+            };
+            return (Outcome::Suggested, (1..=followed.len()).rev().map(list).collect());
+        }
+
+        let Some(closer) = closer else { return describe_empty(request.kind) };
+        let suggested = format!("suggested {}", self.leaves.name(&closer));
+        if self.asked.iter().any(|(peer, _)| *peer == closer) {
+            (Outcome::Other, vec![format!("also {suggested}"), suggested])
+        } else if self.query.finished.is_none() && self.query.store_requests == 0 {
+            (Outcome::Other, vec![suggested])
+        } else if request.kind == RpcKind::FindNode {
+            describe(Outcome::Other, &["had no better lead", "had no lead"])
+        } else {
+            describe_empty(request.kind)
+        }
+    }
+}
+
+/// A lookup that gave up on a slow peer was held up by it, so that request keeps its arrow.
+pub(super) fn has_arrow(request: &RequestReport) -> bool {
+    !request.is_cut_off || request.is_slow
+}
+
+fn describe_sent(referrals: &Referrals, entry: &Entry, request: &RequestReport) -> Description {
+    let Referrals { scene, query, .. } = *referrals;
     let age = scene.now.since(entry.at);
     match &request.response {
         Response::Awaited if age <= MAX_WAIT => (Outcome::Awaited, vec![format!("{} s", age.as_secs())]),
         Response::Awaited | Response::Unknown => describe(Outcome::Failed, &["no result"]),
+        Response::Unseen => describe(Outcome::Unseen, &["result not seen", "not seen"]),
         Response::NotSent => describe(Outcome::Failed, &["not sent"]),
         Response::Failed(failure) => describe_failure(failure),
-        Response::Peers { closer: Some(peer), .. } if request.stage != Stage::Check => {
-            let name = leaves.name(peer);
-            (Outcome::Suggested(*peer), vec![format!("suggested {name}"), format!("→ {name}")])
-        }
-        Response::Peers { .. } => describe_empty(request.kind),
+        Response::Peers { .. } if request.stage == Stage::Check => describe_empty(request.kind),
+        Response::Peers { closer } => referrals.describe(request, *closer),
         Response::Value(value) => {
             let quoted = value.as_ref().map(|value| format!("had “{}”", text::escape(value)));
             (Outcome::Record, quoted.into_iter().chain(["had it".to_owned()]).collect())
         }
+        Response::OtherValue => describe(Outcome::Other, &["had another value", "differed"]),
         Response::Providers { count: 1, is_itself: true } => describe(Outcome::Record, &["provides it"]),
         Response::Providers { count, .. } => describe_providers(*count),
-        Response::Announced => describe(Outcome::Other, &["was told"]),
-        Response::Acknowledged => describe(Outcome::Other, &["acknowledged it", "acknowledged", "replied"]),
-        Response::Stored => describe(Outcome::Record, &["stored it"]),
-        Response::KeptOther if request.stage == Stage::Check => {
-            describe(Outcome::Other, &["had another value", "differed"])
+        Response::Store(result) => describe_store(scene, query, request, result),
+    }
+}
+
+fn describe_store(scene: &Scene, query: &Query, request: &RequestReport, result: &StoreResult) -> Description {
+    // A node's own query ends only once it has checked every acknowledgment that it has reason to doubt.
+    let is_trusted = query.finished.is_some() && scene.state.session.program.is_none();
+    match result {
+        StoreResult::Pending | StoreResult::NotSent => describe(Outcome::Failed, &["not sent"]),
+        StoreResult::Failed(failure) => describe_failure(failure),
+        _ if query.is_attacker(&request.to) => describe(Outcome::Failed, &["discarded it°"]),
+        _ if request.kind == RpcKind::AddProvider => describe(Outcome::Other, &["was told"]),
+        StoreResult::Stored => describe(Outcome::Record, &["stored it"]),
+        StoreResult::Acknowledged | StoreResult::AcknowledgedLate if is_trusted => {
+            describe(Outcome::Record, &["stored it"])
         }
-        Response::KeptOther => describe(Outcome::Other, &["kept another value", "kept another"]),
-        Response::Discarded if query.is_attacker(&request.to) => describe(Outcome::Failed, &["discarded it°"]),
-        Response::Discarded => describe(Outcome::Failed, &["did not keep it", "not kept"]),
+        StoreResult::Acknowledged | StoreResult::AcknowledgedLate => {
+            describe(Outcome::Other, &["acknowledged it", "acknowledged", "replied"])
+        }
+        StoreResult::Unconfirmed => describe(Outcome::Other, &["did not confirm it", "did not confirm", "unconfirmed"]),
+        StoreResult::KeptOther => describe(Outcome::Other, &["kept another value", "kept another"]),
+        StoreResult::Declined => describe(Outcome::Failed, &["did not keep it", "not kept"]),
     }
 }
 

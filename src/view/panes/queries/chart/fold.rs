@@ -6,7 +6,7 @@ use super::{
     groups::{Group, Marks},
 };
 use crate::view::{diagrams::map::Leaves, widgets::text};
-use kadscope_engine::state::log::Stage;
+use kadscope_engine::state::queries::query::Stage;
 
 /// The columns of a title's glyph and the blank after it.
 pub(super) const INDENT: usize = 2;
@@ -180,9 +180,10 @@ fn is_lookup(arrow: &Arrow) -> bool {
     matches!(arrow.stage, Some(Stage::Hop(_)))
 }
 
+/// Counts only arrows, so that unfolding shows as many as the title has said.
 fn count_folded(group: &Group, shown: &[&Arrow], has_cut_off_row: bool) -> Folded {
-    let count = group.arrows.len() - shown.len() + if has_cut_off_row { 0 } else { group.cut_off.count };
-    let lookup_count = group.arrows.iter().filter(|arrow| is_lookup(arrow)).count() + group.cut_off.count;
+    let count = group.arrows.len() - shown.len();
+    let lookup_count = group.arrows.iter().filter(|arrow| is_lookup(arrow)).count();
     if count == 0 || !group.is_query() {
         Folded::Nothing
     } else if shown.is_empty() && !has_cut_off_row {

@@ -2,7 +2,7 @@
 
 use ratatui::{style::Style, text::Span};
 
-use super::arrows::{Arrow, mark_path};
+use super::arrows::{Arrow, Referrals, has_arrow, mark_path};
 use crate::{
     ui::{ClickTarget, Pane, Row},
     view::{
@@ -18,9 +18,9 @@ use kadscope_engine::{
     state::{
         Query,
         log::{
-            self, CopyChange, CopyChangeKind, DemoChange, DemoChangeKind, EntryKind, Received, Stage, Turnover,
-            TurnoverKind,
+            self, CopyChange, CopyChangeKind, DemoChange, DemoChangeKind, EntryKind, Received, Turnover, TurnoverKind,
         },
+        queries::query::Stage,
     },
 };
 
@@ -87,7 +87,7 @@ impl Narrator<'_> {
             (EntryKind::Turnover(newest), _) => self.turnover(newest, entries, blank),
             (EntryKind::Copy(newest), _) => self.copy_change(newest, entries, blank),
             (EntryKind::Demo(change), _) => self.demo_change(change, blank),
-            (EntryKind::Query(_) | EntryKind::Request(_), None) => blank,
+            (EntryKind::Query(_) | EntryKind::Request(..), None) => blank,
         }
     }
 
@@ -145,13 +145,13 @@ impl Narrator<'_> {
             return self.set_aside(group);
         }
 
+        let referrals = Referrals::new(scene, self.leaves, query, is_followed);
         for (entry, request) in entries.requests() {
-            // A lookup that gave up on a slow peer was held up by it, so that request keeps its arrow.
-            if request.is_cut_off && !request.is_slow {
+            if has_arrow(&request) {
+                group.arrows.push(Arrow::for_sent(&referrals, entry, &request));
+            } else {
                 group.cut_off.count += 1;
                 group.cut_off.sent += usize::from(request.is_sent);
-            } else {
-                group.arrows.push(Arrow::for_sent(scene, self.leaves, query, entry, request));
             }
         }
         mark_path(query, &mut group.arrows);
@@ -218,10 +218,12 @@ impl Narrator<'_> {
         let mut group = Group { target: Some(ClickTarget::Row(Pane::Peers, Row::Peer(newest.peer), None)), ..blank };
         let mut nodes = Vec::new();
         for entry in &entries.entries {
-            let EntryKind::Turnover(Turnover { peer, kind, .. }) = entry.kind else { continue };
-            nodes.push(peer);
-            if let TurnoverKind::Handover { direction, count } = kind {
-                group.arrows.push(Arrow::for_handover(entry.node, peer, direction, count));
+            let EntryKind::Turnover(turnover) = &entry.kind else { continue };
+            nodes.push(turnover.peer);
+            if let TurnoverKind::Handover { direction, count } = turnover.kind
+                && !self.shown_key.as_ref().is_some_and(|key| turnover.leaves_out(key))
+            {
+                group.arrows.push(Arrow::for_handover(entry.node, turnover.peer, direction, count));
             }
         }
 
@@ -230,12 +232,15 @@ impl Narrator<'_> {
             TurnoverKind::Back => ("is back", "●", theme.good, false),
             TurnoverKind::Left => ("left", "×", theme.quiet, true),
             TurnoverKind::Lost => ("became unreachable", "×", theme.bad, true),
-            TurnoverKind::Handover { direction: Direction::In, .. } => {
-                return Group { titles: self.titles_about(&nodes, nodes.len(), "sent copies"), ..group };
-            }
-            TurnoverKind::Handover { direction: Direction::Out, .. } => {
-                let glyph = Span::styled("→", theme.accent);
-                return Group { glyph, titles: self.titles_about(&[entries.node()], 1, "sent copies"), ..group };
+            TurnoverKind::Handover { direction, .. } => {
+                if direction == Direction::Out {
+                    group.glyph = Span::styled("→", theme.accent);
+                    nodes = vec![entries.node()];
+                }
+                let is_aside = group.arrows.is_empty();
+                let predicate = if is_aside { "sent copies of other keys" } else { "sent copies" };
+                group.titles = self.titles_about(&nodes, nodes.len(), predicate);
+                return if is_aside { self.set_aside(group) } else { group };
             }
         };
         let titles = self.titles_about(&nodes, nodes.len(), predicate);

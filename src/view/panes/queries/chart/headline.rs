@@ -63,7 +63,8 @@ pub(super) fn lines(
 fn narrate(scene: &Scene, query: Option<&Query>, leaves: &Leaves) -> Option<Vec<Span<'static>>> {
     let query = query?;
     let has_failed_to_store = query.kind.stores() && !query.is_successful();
-    if !has_failed_to_store && lookup::is_outdated(scene, query, &[]) {
+    // Without a record, the tree has no sentence of its own, so the headline stays, and says that it is history.
+    if !has_failed_to_store && query.kind != Kind::Closest && lookup::is_outdated(scene, query, &[]) {
         return None;
     }
     let lookup = query.lookup()?;

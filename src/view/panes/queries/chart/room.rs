@@ -2,7 +2,7 @@
 //!
 //! The decision depends on the window, the size of the network and k, so that no query makes the chart come or go.
 
-use ratatui::layout::Rect;
+use ratatui::layout::{Rect, Size};
 
 use crate::view::{
     Scene,
@@ -16,6 +16,10 @@ use crate::view::{
 };
 use kadscope_engine::dht::TAIL;
 
+/// The columns that a pane's borders and padding take.
+const FRAME_WIDTH: u16 = 4;
+/// The rows of the legend, the latest result and the prompt.
+const ROWS_BELOW_BARE_CHART: u16 = 3;
 /// With a larger k, a `put` in a network that is not small is a wall of arrows.
 const MAX_K: usize = 8;
 /// A real network of more known peers is not counted, which would slow down each frame.
@@ -41,8 +45,8 @@ pub(super) struct Room {
 }
 
 impl Room {
-    /// Returns `None` unless `area` has room for a usual lookup below a tree in which no branches are merged.
-    pub(super) fn new(canvas: &Canvas, area: Rect, scene: &Scene) -> Option<Self> {
+    /// Returns `None` unless `space` has room for a usual lookup below a tree in which no branches are merged.
+    pub(super) fn new(space: Size, scene: &Scene) -> Option<Self> {
         let k = scene.state.session.k.max(1);
         let limit = match k {
             ..=MAX_K if scene.knows_all_nodes() => usize::MAX,
@@ -51,12 +55,12 @@ impl Room {
         };
         let size = count_nodes(scene, limit)?;
         let levels = size.next_power_of_two().ilog2() as usize;
-        let room = Self { height: usual_height(canvas, area), lookup_rows: levels + k.min(size - 1) };
+        let room = Self { height: space.height.into(), lookup_rows: levels + k.min(size - 1) };
 
         // A tree has at most a fork per node, and no bracket if that would span all peers.
         let tree_rows = (levels + SPARE_FORK_ROWS).min(size + 1) - usize::from(size <= k + 1);
         let is_tall_enough = room.height >= MIN_HEIGHT && room.fork_rows() >= tree_rows;
-        (is_tall_enough && least_width(scene, size, k) <= area.width.into()).then_some(room)
+        (is_tall_enough && least_width(scene, size, k) <= space.width.into()).then_some(room)
     }
 
     /// Returns the rows that the tree may take above the ground.
@@ -84,9 +88,22 @@ fn least_width(scene: &Scene, size: usize, k: usize) -> usize {
     with_piles.min(Widths::LEAST.total(LaneCount { leaves: size, piles: 0 }))
 }
 
-/// Returns the height that `area` has without a long result.
-fn usual_height(canvas: &Canvas, area: Rect) -> usize {
-    let usual = areas::usual_body_height(canvas.frame.area()).saturating_sub(FRAME_HEIGHT);
-    let is_squeezed = canvas.layout.arrangement == Arrangement::Stacked && usual > area.height;
-    usize::from(if is_squeezed { usual.min(area.height + SQUEEZE_ROWS) } else { area.height })
+/// Returns the size that `area` has without a long result.
+pub(super) fn usual_size(canvas: &Canvas, area: Rect) -> Size {
+    let usual = match canvas.layout.arrangement {
+        Arrangement::Stacked => zoomed_size(canvas.frame.area()).height,
+        Arrangement::BareChart => bare_size(canvas.frame.area()).height,
+        _ => area.height,
+    };
+    Size::new(area.width, usual.clamp(area.height, area.height + SQUEEZE_ROWS))
+}
+
+/// Returns the size that the chart has in the zoomed pane.
+pub(super) fn zoomed_size(window: Rect) -> Size {
+    Size::new(window.width.saturating_sub(FRAME_WIDTH), areas::usual_body_height(window).saturating_sub(FRAME_HEIGHT))
+}
+
+/// Returns the size that the chart has without the header, the footer and the frames.
+pub(super) fn bare_size(window: Rect) -> Size {
+    Size::new(window.width.saturating_sub(2), window.height.saturating_sub(ROWS_BELOW_BARE_CHART))
 }

@@ -82,7 +82,7 @@ fn describe_newest(narrator: &Narrator, height: usize) -> (Vec<Group>, Vec<Group
     let mut has_next_step = scroll.is_none();
     let mut later = Vec::new();
     let mut groups = Vec::new();
-    for mut entries in narrator.scene.state.log_groups() {
+    for mut entries in narrator.scene.state.log_groups_about(narrator.shown_key.as_ref()) {
         if let Some(scroll) = scroll {
             if entries.entries[0].at > scroll.since {
                 later.push(narrator.describe(&entries));
@@ -195,7 +195,9 @@ impl<'a> Painter<'a> {
         };
         let before_age = self.leaves.width() - text::width("10 min ago") - 2 * INDENT;
         let room = marks.and_then(|marks| fold::room_before(self.leaves, marks)).unwrap_or(before_age);
-        let title = choose(&group.titles, room);
+        let before_lifelines = self.leaves.lanes().first().map_or(0, |lane| lane.x().saturating_sub(INDENT + 1));
+        let fits = |title: &&String| text::width(title) + text::width(&suffix) <= before_lifelines.min(room);
+        let title = group.titles.iter().find(fits).cloned().unwrap_or_else(|| choose(&group.titles, room));
         let suffix = text::truncate(&suffix, room - text::width(&title)).into_owned();
         // The last blank keeps the title from touching a lifeline that it runs across.
         let spans = [
@@ -208,13 +210,13 @@ impl<'a> Painter<'a> {
 
     fn cut_off(&self, CutOff { count, sent }: CutOff) -> Piece {
         let verb = inflect(count, "was", "were");
-        let wordings = if sent == count {
-            [format!("{count} more {verb} sent, but not needed"), format!("{count} more sent, not needed")]
-        } else if sent == 0 {
-            [format!("{count} more {verb} not needed, and not sent"), format!("{count} more not needed or sent")]
-        } else {
-            [format!("{count} more not needed, {sent} of them sent"), format!("{count} more not needed, {sent} sent")]
+        let unneeded = format!("{count} more {verb} not needed");
+        let detailed = match sent {
+            0 => format!("{unneeded}, and never sent"),
+            _ if sent == count => format!("{count} more {verb} sent, but not needed"),
+            _ => format!("{unneeded}; {sent} had been sent"),
         };
+        let wordings = [detailed, unneeded];
         // The row has no arrow, so its words may begin further left.
         let words = choose(&wordings, (self.leaves.width() - self.response_x()).max(text::width(&wordings[1])));
         let x = self.response_x().min(self.leaves.width() - text::width(&words));

@@ -1,6 +1,8 @@
 //! How the chart is drawn. `truth` checks what it says of real nodes.
 
 mod piles;
+mod rows;
+mod stores;
 
 use kadscope::{ui::ScreenMode, view::QueriesFigure};
 use kadscope_engine::{
@@ -292,7 +294,8 @@ fn long_run_is_one_row_and_temporary_clients_have_none() {
 
     let pane = pane(&world, 120, 30);
     assert_shows(&pane, "user2 stored first = 1");
-    assert_shows(&pane, "user1 stored 1000 values");
+    assert_shows(&pane, "user1 stored 999 values");
+    assert_shows(&pane, "user1 stored key999 = 1");
     assert_hides(&pane, "fetched");
 }
 

@@ -199,11 +199,11 @@ fn unchecked_holder_is_not_drawn_as_having_stored_the_value() {
     world.apply(80.0, Event::VersionsUnchecked { query: QueryId(1), peers: vec![id(2)] });
     world.finish_query(80.0, 1, 2, 0);
 
-    assert_shows(line_with(&tall(&world).pane_text(Pane::Queries), "user2 acknowledged it"), "PUT_VALUE");
+    assert_shows(line_with(&tall(&world).pane_text(Pane::Queries), "user2 did not confirm it"), "PUT_VALUE");
     assert_hides(&tall(&world).text(), "user2 stored it");
     let lookup = tall(&browsed(&world)).pane_text(Pane::Queries);
     assert_shows(line_with(&lookup, "stored it"), "user1");
-    assert_shows(line_with(&lookup, "unchecked"), "user2");
+    assert_shows(line_with(&lookup, "unconfirmed"), "user2");
     assert_shows(&lookup, "stored on 1 peer");
 }
 

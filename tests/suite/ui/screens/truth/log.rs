@@ -7,8 +7,9 @@ use kadscope_engine::{
     state::{
         Query,
         demo::{LifecycleState, NodeRole},
-        log::{DemoChangeKind, Entry, EntryKind, Received, Request, Response, Stage, TurnoverKind},
+        log::{DemoChangeKind, Entry, EntryKind, Received, TurnoverKind},
         previews::preview,
+        queries::query::{RequestReport, Response, Stage, StoreResult},
     },
 };
 
@@ -75,9 +76,11 @@ fn compare_counts(world: &World) -> Comparison {
 fn compare_regular(world: &World, network: &Network) -> Comparison {
     let own = world.state.session.peer;
     for group in world.state.log_groups() {
-        for entry in group.entries {
+        for entry in &group.entries {
             let is_true = match (&entry.kind, group.query) {
-                (EntryKind::Request(request), Some(query)) => is_request_true(request, query, network),
+                (EntryKind::Request(..), Some(query)) => {
+                    group.report(entry).is_none_or(|request| is_request_true(&request, query, network))
+                }
                 (EntryKind::Received(received), _) => is_received_true(received, &own, network),
                 (EntryKind::Copy(change), _) => change.digest.is_none_or(|digest| {
                     history(network, &change.peer, &change.key).iter().any(|held| held.digest() == digest)
@@ -90,14 +93,16 @@ fn compare_regular(world: &World, network: &Network) -> Comparison {
     Ok(())
 }
 
-fn is_request_true(request: &Request, query: &Query, network: &Network) -> bool {
+fn is_request_true(request: &RequestReport, query: &Query, network: &Network) -> bool {
     if !network.has_recorded(&request.to) {
         return true;
     }
     let history = || history(network, &request.to, &query.key).into_iter();
     match &request.response {
-        Response::Stored => history().any(|held| Some(held.digest()) == query.sent_digest),
-        Response::KeptOther => history().any(|held| Some(held.digest()) != query.sent_digest),
+        Response::Store(result) if result.is_stored() && request.kind == RpcKind::PutValue => {
+            history().any(|held| Some(held.digest()) == query.sent_digest)
+        }
+        Response::Store(StoreResult::KeptOther) => history().any(|held| Some(held.digest()) != query.sent_digest),
         Response::Value(Some(text)) => history().any(|held| preview(held.value.as_bytes()) == *text),
         _ => true,
     }
@@ -137,10 +142,10 @@ fn compare_demo(world: &World, truth: &Truth) -> Comparison {
                     let has_started = change.kind == DemoChangeKind::Started;
                     latest.iter().all(|node| (node.state == LifecycleState::Running) == has_started)
                 }
-                (EntryKind::Request(request), Some(query)) => {
+                (EntryKind::Request(..), Some(query)) if let Some(request) = group.report(entry) => {
                     let is_outdated =
                         has_removal || changed_nodes.contains(&request.to) || written_keys.contains(&query.key);
-                    is_outdated || is_demo_request_true(world, request, query, truth)
+                    is_outdated || is_demo_request_true(world, &request, query, truth)
                 }
                 (EntryKind::Query(_), Some(query)) if query.kind == Kind::Put => {
                     written_keys.insert(query.key.clone());
@@ -154,14 +159,17 @@ fn compare_demo(world: &World, truth: &Truth) -> Comparison {
     Ok(())
 }
 
-fn is_demo_request_true(world: &World, request: &Request, query: &Query, truth: &Truth) -> bool {
+fn is_demo_request_true(world: &World, request: &RequestReport, query: &Query, truth: &Truth) -> bool {
     let Some(index) = world.demo.index_of(&request.to) else { return true };
     let record = truth.get(&request.to).and_then(|node| node.records.find_value(&query.key));
     let value = record.and_then(|record| record.value.as_deref());
     match &request.response {
-        Response::Stored => value.is_some() && value.map(Digest::new) == query.sent_digest,
+        Response::Store(_) if request.kind != RpcKind::PutValue => true,
+        Response::Store(result) if result.is_stored() && query.is_attacker(&request.to) => {
+            value.is_none() && world.demo.nodes[index].role != NodeRole::Honest
+        }
+        Response::Store(result) if result.is_stored() => value.is_some() && value.map(Digest::new) == query.sent_digest,
         Response::Value(Some(text)) => value.map(preview).as_ref() == Some(text),
-        Response::Discarded => value.is_none() && world.demo.nodes[index].role != NodeRole::Honest,
         Response::Peers { closer: Some(closer), .. } => {
             let target = query.lookup().expect("a query has a lookup").target;
             let distance = |peer: &PeerId| Position::from_peer(peer).distance(&target);
@@ -323,7 +331,5 @@ async fn sybil_has_not_stored_the_value_that_it_acknowledged() {
     let world = network.members["demo"].live();
     assert_eq!(compare_demo(&world, &truth), Ok(()));
     assert_eq!(chart(&world).matches(": discarded it").count(), 2, "{}", chart(&world));
-    let has_response = |kind: &EntryKind, response: Response| matches!(kind, EntryKind::Request(request) if request.response == response);
-    assert_eq!(count_entries(&world, |kind| has_response(kind, Response::Discarded)), 2);
-    assert_eq!(count_entries(&world, |kind| has_response(kind, Response::Stored)), 0);
+    assert_eq!(chart(&world).matches(" stored it").count(), 0, "{}", chart(&world));
 }

@@ -9,13 +9,13 @@ use super::{Painter, Piece, choose};
 use crate::view::{
     diagrams::map::Lane,
     panes::queries::chart::{
-        arrows::{Arrow, Message, Outcome},
+        arrows::{Arrow, Cargo, Importance, Outcome},
         fold::{INDENT, Row},
         groups::Group,
     },
     widgets::{line, text},
 };
-use kadscope_engine::{dht::RpcKind, format::pluralize, state::log::Stage};
+use kadscope_engine::{dht::RpcKind, format::pluralize, state::queries::query::Stage};
 
 /// Every response has its time if they have this many columns together. Those of a tree with piles need more, because
 /// their words tell the way.
@@ -39,7 +39,8 @@ pub(super) struct ArrowRow<'a> {
 impl ArrowRow<'_> {
     pub(super) fn pieces(&self) -> Vec<Piece> {
         let (from, to) = self.ends(self.arrow);
-        let room = from.min(to);
+        let recipient = self.recipient(from, to);
+        let room = from.min(to).min(recipient.as_ref().map_or(usize::MAX, |(x, _)| *x));
         let stage = if INDENT + STAGE_WIDTH <= room { self.stage_label() } else { None };
         let name = self.needs_name(room).then(|| self.message_name());
 
@@ -51,7 +52,7 @@ impl ArrowRow<'_> {
             && ends.map(|(from, to)| from.min(to)).min() > Some(INDENT + STAGE_WIDTH + name_width);
         let name_x =
             if has_two_columns { INDENT + STAGE_WIDTH } else { INDENT.min(room.saturating_sub(name_width + 1)) };
-        let is_request = matches!(self.arrow.message, Message::Request(_));
+        let is_request = matches!(self.arrow.cargo, Cargo::Request(_));
         let fits_between_lifelines = is_request && name_width + NAME_MARGIN <= self.painter.leaves.leaf_width();
         let is_inside = fits_between_lifelines || name_width >= room || (stage.is_some() && !has_two_columns);
         let (inside, before) = if is_inside { (name, None) } else { (None, name) };
@@ -60,8 +61,30 @@ impl ArrowRow<'_> {
         let mut pieces = Vec::from_iter(stage.map(|stage| (INDENT, Line::from(stage))));
         pieces.extend(before.map(|name| (name_x, Line::from(vec![name, Span::raw(" ")]))));
         pieces.push(self.shaft(from, to, inside));
+        pieces.extend(recipient);
         pieces.extend(self.response());
         pieces
+    }
+
+    /// Returns the recipient's name, which stands beyond the head and before the next lifeline. Without it, three arrows
+    /// into a pile would seem to lead to one node. On the last lifeline, the response begins with that name.
+    fn recipient(&self, from: usize, to: usize) -> Option<Piece> {
+        let Painter { scene, leaves, .. } = *self.painter;
+        if !leaves.has_piles() || to == 0 {
+            return None;
+        }
+        let mut lifelines = leaves.lanes().iter().map(Lane::x);
+        let gap = if to > from {
+            lifelines.find(|x| *x > to)? - to - 1
+        } else {
+            to - lifelines.rfind(|x| *x < to).map_or(0, |x| x + 1)
+        };
+        let name = text::truncate(&leaves.name(&self.arrow.to), gap).into_owned();
+        let width = text::width(&name);
+        let margin = usize::from(width < gap);
+        let x = if to > from { to + 1 + margin } else { to - margin - width };
+        let style = if self.arrow.importance == Importance::DeadEnd { scene.theme.quiet } else { Style::new() };
+        Some((x, Span::styled(name, style).into()))
     }
 
     /// Returns the columns at which an arrow starts and ends. A peer that is not in the tree is at the left edge.
@@ -78,7 +101,7 @@ impl ArrowRow<'_> {
 
     /// Returns how many arrows with the same label are drawn directly above this one.
     fn index_in_stage(&self) -> usize {
-        let is_alike = |other: &&Arrow| other.stage == self.arrow.stage && other.message == self.arrow.message;
+        let is_alike = |other: &&Arrow| other.stage == self.arrow.stage && other.cargo == self.arrow.cargo;
         self.arrows_above().take_while(is_alike).count()
     }
 
@@ -100,16 +123,16 @@ impl ArrowRow<'_> {
 
     fn color(&self) -> Style {
         let theme = self.painter.scene.theme;
-        match self.arrow.message {
-            Message::Request(RpcKind::PutValue | RpcKind::AddProvider) | Message::Values(_) => theme.mark,
-            Message::Request(_) => theme.accent,
+        match self.arrow.cargo {
+            Cargo::Request(RpcKind::PutValue | RpcKind::AddProvider) | Cargo::Values(_) => theme.mark,
+            Cargo::Request(_) => theme.accent,
         }
     }
 
     fn message_name(&self) -> Span<'static> {
-        match self.arrow.message {
-            Message::Request(kind) => Span::styled(kind.word(), self.color()),
-            Message::Values(count) => Span::styled(pluralize(count, "value"), self.painter.scene.theme.quiet),
+        match self.arrow.cargo {
+            Cargo::Request(kind) => Span::styled(kind.word(), self.color()),
+            Cargo::Values(count) => Span::styled(pluralize(count, "value"), self.painter.scene.theme.quiet),
         }
     }
 
@@ -123,7 +146,8 @@ impl ArrowRow<'_> {
             Outcome::Awaited => ("╌", theme.active, None),
             Outcome::Failed => ("─", self.color(), Some(Span::styled("×", theme.bad))),
             Outcome::Record => ("─", self.color(), Some(Span::styled("■", theme.mark))),
-            Outcome::Suggested(_) | Outcome::Other => {
+            Outcome::Unseen => ("╌", theme.quiet, None),
+            Outcome::Suggested | Outcome::Other => {
                 ("─", self.color(), has_responded.then(|| Span::styled("●", theme.good)))
             }
         };
@@ -181,24 +205,12 @@ impl ArrowRow<'_> {
             Outcome::Failed => (":", theme.bad),
             Outcome::Next => ("", theme.active),
             Outcome::Record => ("", theme.mark),
-            Outcome::Suggested(_) | Outcome::Other => ("", theme.quiet),
+            Outcome::Suggested => ("", Style::new()),
+            Outcome::Unseen => (":", theme.quiet),
+            Outcome::Other => ("", theme.quiet),
         };
 
         let words = choose(wordings, room.saturating_sub(text::width(&name) + separator.len() + 1));
-        let mut line = Line::from(vec![Span::raw(name), Span::styled(format!("{separator} {words}"), style)]);
-        if let Some(via) = self.via().filter(|via| line.width() + via.width() <= room) {
-            line.spans.insert(1, via);
-        }
-        line
-    }
-
-    /// Names the referrer of a peer that no row above has suggested.
-    fn via(&self) -> Option<Span<'static>> {
-        let Painter { scene, leaves, .. } = *self.painter;
-        if self.arrows_above().any(|other| other.outcome == Outcome::Suggested(self.arrow.to)) {
-            return None;
-        }
-        let referrer = self.arrow.referrer?;
-        Some(Span::styled(format!(" (via {})", leaves.name(&referrer)), scene.theme.quiet))
+        Line::from(vec![Span::raw(name), Span::styled(format!("{separator} {words}"), style)])
     }
 }

@@ -68,12 +68,59 @@ fn chart_depends_on_window_size_and_k() {
 #[test]
 fn border_offers_the_zoom_that_makes_the_chart_fit() {
     let world = with_query(demo_network_with_k(200, 4));
-    assert_hides(&world.screen(120, 30), "+ chart");
-    assert_shows(&world.screen(120, 45), "+ chart");
+    assert_hides(&world.screen(80, 24), "+ chart");
+    assert_shows(&world.screen(80, 24), "F6 tree");
 
-    let zoomed = redrawn(world, 120, 45).after(Action::ToggleZoom);
-    assert!(has_chart(&zoomed, 120, 45));
-    assert_eq!(redrawn(zoomed, 120, 45).after(Action::ToggleZoom).drawn(120, 45).chart, ChartStatus::NeedsZoom);
+    for height in [30, 45] {
+        assert_shows(&world.screen(120, height), "+ chart");
+        let zoomed = redrawn(world.clone(), 120, height).after(Action::ToggleZoom);
+        assert!(has_chart(&zoomed, 120, height));
+        assert!(has_chart(&zoomed.clone().with_typed("get size"), 120, height));
+        let restored = redrawn(zoomed, 120, height).after(Action::ToggleZoom);
+        assert_eq!(restored.drawn(120, height).chart, ChartStatus::NeedsZoom);
+    }
+}
+
+#[test]
+fn referrals_can_be_followed_by_name() {
+    for number in 0..30 {
+        let chart = pane(&put(&format!("key{number}")).world, 160, 70);
+        let mut asked = Vec::new();
+        let mut suggested = Vec::new();
+        for line in chart.lines().filter(|line| line.contains(['▶', '◀'])) {
+            let (_, response) = line.rsplit_once("  n").expect("a response begins with a name");
+            let (number, words) = response.split_once(' ').expect("a response has words");
+            let name = format!("n{number}");
+            let (before, after) = line.split_once(['▶', '◀']).expect("the line has an arrow");
+            let first_word =
+                |text: String| text.split([' ', '│', '┊']).find(|word| !word.is_empty()).map(str::to_owned);
+            let beyond_head = if line.contains('▶') {
+                first_word(after.chars().skip(1).collect())
+            } else {
+                first_word(before.chars().rev().skip(1).collect()).map(|word| word.chars().rev().collect())
+            };
+            assert_eq!(beyond_head.as_ref(), Some(&name), "{chart}");
+
+            let referrals = words.strip_prefix("suggested ").into_iter().flat_map(|names| names.split([',', ' ']));
+            suggested.extend(referrals.filter(|word| word.starts_with('n')).map(str::to_owned));
+            asked.push(name);
+        }
+        assert!(!suggested.is_empty() && suggested.iter().all(|name| asked.contains(name)), "{chart}");
+        assert_hides(&chart, "via");
+    }
+}
+
+#[test]
+fn holder_in_a_pile_is_not_named_beside_you() {
+    let mut world = with_query(demo_network_with_k(200, 4));
+    let is_beside = |index: &NodeIndex| world.cpl(&world.demo.nodes[*index].peer) > 0;
+    let holder = (1..200).map(NodeIndex).find(is_beside).expect("half of the nodes share a bit");
+    world.demo.set_holder(holder, RecordKind::Value, &Key::new("color"), true);
+
+    let chart = pane(&world, 160, 45);
+    assert_shows(&chart, &format!("■ n{}", holder.0));
+    assert_hides(line_with(&chart, "@ you"), "■");
+    assert_shows(chart.lines().skip_while(|line| !line.contains("@ you")).nth(1).unwrap_or_default(), "no copy");
 }
 
 #[test]
@@ -104,7 +151,7 @@ fn requests_that_were_cut_off_share_a_row() {
     simulation.finish();
 
     let chart = pane(&simulation.world, 200, 70);
-    assert_shows(&chart, "2 more not needed, 1 sent");
+    assert_shows(&chart, "2 more were not needed");
     assert_eq!(chart.matches(['▶', '◀']).count() + 2, simulation.query().lookup_requests() as usize, "{chart}");
 }
 
@@ -112,7 +159,7 @@ fn requests_that_were_cut_off_share_a_row() {
 fn tall_lookup_folds_its_dead_ends_and_keeps_its_path() {
     let world = put("color").world;
     let full = pane(&world, 160, 70);
-    assert_shows(&full, "knew none closer");
+    assert_shows(&full, "also suggested");
     assert_hides(&full, "folded");
 
     let folded = pane(&world, 160, 38);
