@@ -13,7 +13,7 @@ use tokio::{task::JoinHandle, time::sleep_until};
 
 use super::{
     context::Context,
-    home::{Gate, SavedHomes, Verdict},
+    home::{Gate, Ruling, SavedHomes},
     host::{interfaces, suspend::SuspendDetector},
     listeners::InterfaceChange,
     peers::{Peers, warn_of_added_home},
@@ -139,8 +139,8 @@ impl Confinement {
 
     fn report_away(&mut self, ctx: &mut Context) {
         let whereabouts = self.gate.lock().judge_whereabouts();
-        let is_away = whereabouts == Verdict::Away;
-        if whereabouts != Verdict::Wait && mem::replace(&mut self.is_away, is_away) != is_away {
+        let is_away = whereabouts == Ruling::Away;
+        if whereabouts != Ruling::Wait && mem::replace(&mut self.is_away, is_away) != is_away {
             ctx.emit(Event::Away { is_away });
         }
     }

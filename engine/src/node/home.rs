@@ -8,7 +8,7 @@ mod rule;
 
 pub(super) use network::Label;
 pub use network::SavedHomes;
-pub(super) use rule::{AddedHome, Homes, Role, Verdict};
+pub(super) use rule::{AddedHome, Homes, Role, Ruling};
 
 use std::{
     net::IpAddr,
@@ -47,17 +47,17 @@ impl Gate {
         self.homes.lock()
     }
 
-    /// Judges a new connection by the present links. The verdict is never [`Verdict::Wait`].
-    pub(super) async fn admit(&self, peer: PeerId, ip: IpAddr) -> Verdict {
+    /// Judges a new connection by the present links. The verdict is never [`Ruling::Wait`].
+    pub(super) async fn admit(&self, peer: PeerId, ip: IpAddr) -> Ruling {
         // On Windows, a dead gateway delays every reading by seconds, which must not slow down lookups.
         let is_known = self.lock().knows(&peer);
-        if is_known && self.lock().judge(&peer, ip) == Verdict::Admitted {
-            return Verdict::Admitted;
+        if is_known && self.lock().judge(&peer, ip) == Ruling::Admitted {
+            return Ruling::Admitted;
         }
         self.read_links(MAX_READING_AGE).await;
         loop {
             let verdict = self.lock().admit(&peer, ip, Instant::now());
-            if verdict != Verdict::Wait {
+            if verdict != Ruling::Wait {
                 return verdict;
             }
             self.read_links_again().await;
@@ -65,11 +65,11 @@ impl Gate {
     }
 
     /// Judges a connection whose handshake has shown that its link is up.
-    pub(super) async fn admit_connected(&self, peer: PeerId, ip: IpAddr) -> Verdict {
+    pub(super) async fn admit_connected(&self, peer: PeerId, ip: IpAddr) -> Ruling {
         let deadline = Instant::now() + CARRIER_WAIT;
         loop {
             let verdict = self.admit(peer, ip).await;
-            if verdict != Verdict::LinkDown || Instant::now() >= deadline {
+            if verdict != Ruling::LinkDown || Instant::now() >= deadline {
                 return verdict;
             }
             self.read_links_again().await;
@@ -78,7 +78,7 @@ impl Gate {
 
     /// Returns whether an address is on none of this machine's links. It waits only if the last reading says so.
     pub(super) async fn is_outside(&self, ip: IpAddr) -> bool {
-        let is_outside = || self.lock().judge_stranger(ip) == Verdict::Outside;
+        let is_outside = || self.lock().judge_stranger(ip) == Ruling::Outside;
         if is_outside() {
             self.read_links(MAX_READING_AGE).await;
         }

@@ -26,7 +26,7 @@ use crate::{
         verdict::OutcomeCode,
     },
 };
-use check::{Check, Request, Server};
+use check::{Check, DialBackRequest, Server};
 use newcomers::Newcomers;
 use protocol::Response;
 
@@ -269,7 +269,7 @@ impl ReachabilityChecks {
         }
     }
 
-    fn send(&mut self, ctx: &mut Context, Request { server, address, nonce, .. }: Request) {
+    fn send(&mut self, ctx: &mut Context, DialBackRequest { server, address, nonce, .. }: DialBackRequest) {
         let autonat = ctx.swarm.behaviour_mut().autonat.as_mut();
         let stream = autonat.map(|autonat| autonat.open_stream(server.peer, server.connection));
         self.spawn(async move {

@@ -31,13 +31,13 @@ const REQUEST_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// A request, or a response with one item for each of the request's.
 #[derive(Clone, PartialEq, Debug)]
-pub(super) struct Message<T> {
+pub(super) struct Batch<T> {
     pub(super) clock: Version,
     pub(super) items: Vec<T>,
 }
 
-pub(super) type Request = Message<Item>;
-pub(super) type Response = Message<Reply>;
+pub(super) type Request = Batch<Item>;
+pub(super) type Response = Batch<Reply>;
 
 impl Request {
     pub(super) fn empty() -> Self {
@@ -219,12 +219,12 @@ impl TryFrom<WireItem> for Reply {
     }
 }
 
-fn encode<T: Into<WireItem>>(message: Message<T>) -> WireMessage {
+fn encode<T: Into<WireItem>>(message: Batch<T>) -> WireMessage {
     let items = message.items.into_iter().map(|item| item.into().encode_to_vec()).collect();
     WireMessage { clock: message.clock.0, items }
 }
 
-fn decode<T: TryFrom<WireItem, Error = io::Error>>(bytes: &[u8]) -> io::Result<Message<T>> {
+fn decode<T: TryFrom<WireItem, Error = io::Error>>(bytes: &[u8]) -> io::Result<Batch<T>> {
     let message = WireMessage::decode(bytes)?;
     if message.items.len() > MAX_ITEMS {
         return Err(invalid("too many items"));
@@ -235,7 +235,7 @@ fn decode<T: TryFrom<WireItem, Error = io::Error>>(bytes: &[u8]) -> io::Result<M
         T::try_from(WireItem { version: Version(item.version).checked(clock).0, ..item })
     };
     let items = message.items.iter().map(decode_item).collect::<io::Result<_>>()?;
-    Ok(Message { clock: Version(message.clock), items })
+    Ok(Batch { clock: Version(message.clock), items })
 }
 
 fn invalid(reason: &str) -> io::Error {

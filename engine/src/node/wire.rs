@@ -22,7 +22,7 @@ use crate::{
 };
 
 #[derive(Clone, Debug)]
-pub(super) struct Request {
+pub(super) struct DirectRequest {
     pub(super) kind: RpcKind,
     pub(super) key: Key,
 }
@@ -49,7 +49,7 @@ pub(super) struct ReturnedValue {
 pub(super) type ReturnedPeer = (PeerId, Vec<Multiaddr>);
 
 #[derive(Clone, PartialEq, prost::Message)]
-struct Message {
+struct KadMessage {
     #[prost(int32, tag = "1")]
     kind: i32,
     #[prost(bytes = "vec", tag = "2")]
@@ -97,7 +97,7 @@ fn message_type(kind: RpcKind) -> i32 {
 pub(super) fn encode_announcement(key: &[u8], provider: PeerId, addresses: &[Multiaddr]) -> Vec<u8> {
     let provider = Peer { id: provider.to_bytes(), addresses: addresses.iter().map(Multiaddr::to_vec).collect() };
     let kind = message_type(RpcKind::AddProvider);
-    Message { kind, key: key.to_vec(), providers: vec![provider], ..Message::default() }
+    KadMessage { kind, key: key.to_vec(), providers: vec![provider], ..KadMessage::default() }
         .encode_length_delimited_to_vec()
 }
 
@@ -108,7 +108,7 @@ const MAX_PROVIDERS: usize = 20_000;
 
 /// Decodes a response, skipping invalid peer IDs and addresses.
 fn decode_response(bytes: &[u8]) -> io::Result<Response> {
-    let message = Message::decode(bytes).map_err(|error| io::Error::new(io::ErrorKind::InvalidData, error))?;
+    let message = KadMessage::decode(bytes).map_err(|error| io::Error::new(io::ErrorKind::InvalidData, error))?;
     let mut response = Response {
         closer: decode_peers(message.closer, MAX_CLOSER_PEERS, MAX_REPORTED_ADDRESSES),
         // A provider may list its relays last.
@@ -147,7 +147,7 @@ fn decode_peer(peer: Peer, max_addresses: usize) -> Option<ReturnedPeer> {
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(60);
 
 pub(super) type Behaviour = Exchanges<Codec>;
-pub(super) type Event = exchanges::Event<Request, Response>;
+pub(super) type Event = exchanges::Event<DirectRequest, Response>;
 
 /// Returns a behaviour that sends Kademlia requests, but does not accept any.
 pub(super) fn outbound_behaviour(protocol: &str) -> io::Result<Behaviour> {
@@ -171,10 +171,14 @@ pub(super) struct Codec;
 
 impl request_response::Codec for Codec {
     type Protocol = StreamProtocol;
-    type Request = Request;
+    type Request = DirectRequest;
     type Response = Response;
 
-    fn read_request<T>(&mut self, _: &StreamProtocol, _: &mut T) -> impl Future<Output = io::Result<Request>> + Send
+    fn read_request<T>(
+        &mut self,
+        _: &StreamProtocol,
+        _: &mut T,
+    ) -> impl Future<Output = io::Result<DirectRequest>> + Send
     where
         T: AsyncRead + Unpin + Send,
     {
@@ -188,12 +192,12 @@ impl request_response::Codec for Codec {
         decode_response(&read_message(io, MAX_RESPONSE_SIZE).await?)
     }
 
-    async fn write_request<T>(&mut self, _: &StreamProtocol, io: &mut T, request: Request) -> io::Result<()>
+    async fn write_request<T>(&mut self, _: &StreamProtocol, io: &mut T, request: DirectRequest) -> io::Result<()>
     where
         T: AsyncWrite + Unpin + Send,
     {
         let message =
-            Message { kind: message_type(request.kind), key: request.key.bytes().to_vec(), ..Message::default() };
+            KadMessage { kind: message_type(request.kind), key: request.key.bytes().to_vec(), ..KadMessage::default() };
         io.write_all(&message.encode_length_delimited_to_vec()).await?;
         io.close().await
     }
@@ -249,7 +253,7 @@ mod tests {
 
     #[test]
     fn request_is_written_per_specification() {
-        let request = Request { kind: RpcKind::FindNode, key: Key::new("key") };
+        let request = DirectRequest { kind: RpcKind::FindNode, key: Key::new("key") };
         let mut bytes = Vec::new();
         block_on(Codec.write_request(&protocol(), &mut bytes, request)).expect("writing to a Vec cannot fail");
         assert_eq!(bytes, b"\x07\x08\x04\x12\x03key");
@@ -264,7 +268,7 @@ mod tests {
             Peer { id: vec![7; 9], addresses: Vec::new() },
         ];
         let record = Record { key: b"a".to_vec(), value: b"b".to_vec(), publisher: Vec::new(), ttl: 90 };
-        let message = Message { kind: 1, record: Some(record), closer, ..Message::default() };
+        let message = KadMessage { kind: 1, record: Some(record), closer, ..KadMessage::default() };
 
         let response = read_response(&message.encode_length_delimited_to_vec()).expect("valid response");
         assert_eq!(response.closer, [(peer, vec![address])]);

@@ -44,7 +44,7 @@ const SNAPSHOT_RETRY_DELAY: Duration = Duration::from_secs(1);
 
 /// A message to the encoder thread.
 #[expect(clippy::large_enum_variant, reason = "nearly all messages are events")]
-enum Message {
+enum WriterInput {
     Event(Timestamp, NodeEvent),
     Snapshot { at: Timestamp, events: Vec<NodeEvent>, audience: Audience },
 }
@@ -135,7 +135,7 @@ impl Shared {
 pub(crate) struct Sinks {
     shared: Arc<Shared>,
     /// This is `None` only during `drop`, which closes the channel to stop the encoder.
-    sender: Option<SyncSender<Message>>,
+    sender: Option<SyncSender<WriterInput>>,
     encoder_thread: Option<JoinHandle<()>>,
     file_threads: Vec<JoinHandle<()>>,
     socket: Option<Socket>,
@@ -241,7 +241,7 @@ impl Sinks {
         self.shared.snapshot_requested.store(false, Ordering::Relaxed);
 
         let audience = if self.overflowed_at.is_some() { Audience::All } else { Audience::Waiting };
-        self.overflowed_at = match sender.try_send(Message::Snapshot { at, events, audience }) {
+        self.overflowed_at = match sender.try_send(WriterInput::Snapshot { at, events, audience }) {
             Ok(()) => None,
             Err(_) => Some(Instant::now()),
         };
@@ -249,10 +249,10 @@ impl Sinks {
 
     /// Queues an event for all sinks. The event is dropped if there are none, or if the queue has overflowed.
     pub(crate) fn send_event(&mut self, at: Timestamp, event: NodeEvent) {
-        self.send(Message::Event(at, event));
+        self.send(WriterInput::Event(at, event));
     }
 
-    fn send(&mut self, message: Message) {
+    fn send(&mut self, message: WriterInput) {
         if self.is_empty() || self.overflowed_at.is_some() {
             return;
         }
@@ -294,12 +294,12 @@ impl Encoder {
     }
 
     /// Processes messages until the channel is closed.
-    fn run(mut self, messages: &Receiver<Message>) {
+    fn run(mut self, messages: &Receiver<WriterInput>) {
         while let Ok(first) = messages.recv() {
             for message in iter::once(first).chain(messages.try_iter()) {
                 match message {
-                    Message::Event(at, event) => self.summarizer.encode(&mut self.buffer, at, &event),
-                    Message::Snapshot { at, events, audience } => self.send_snapshot(at, &events, audience),
+                    WriterInput::Event(at, event) => self.summarizer.encode(&mut self.buffer, at, &event),
+                    WriterInput::Snapshot { at, events, audience } => self.send_snapshot(at, &events, audience),
                 }
                 if self.buffer.bytes().len() >= CHUNK_SIZE {
                     self.flush();

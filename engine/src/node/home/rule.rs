@@ -38,7 +38,7 @@ const MAX_KNOWN_PEERS: usize = 4_096;
 
 /// Whether a node may talk to a peer. The order is from best to worst.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
-pub(in crate::node) enum Verdict {
+pub(in crate::node) enum Ruling {
     Admitted,
     /// The answer is known within two seconds.
     Wait,
@@ -75,9 +75,9 @@ pub(in crate::node) struct News {
     /// Whether a peer has changed its label, perhaps because of a new router that this node has not noticed yet.
     pub(in crate::node) needs_reading: bool,
     pub(in crate::node) added: Vec<AddedHome>,
-    /// A caller that was refused as [`Verdict::Outside`].
+    /// A caller that was refused as [`Ruling::Outside`].
     pub(in crate::node) outsider: Option<IpAddr>,
-    /// The subnet of a link on which strangers are refused as [`Verdict::Away`].
+    /// The subnet of a link on which strangers are refused as [`Ruling::Away`].
     pub(in crate::node) foreign_subnet: Option<IpNet>,
 }
 
@@ -110,7 +110,7 @@ pub(in crate::node) struct Homes {
     reading: Reading,
     /// When another machine first called or was dialed, since the addresses of this one have changed.
     first_call_at: Option<Instant>,
-    /// Whether another machine has been refused as [`Verdict::Away`] since then.
+    /// Whether another machine has been refused as [`Ruling::Away`] since then.
     has_refused_stranger: bool,
     /// The peers that have been admitted, and the address that each last had in a home.
     known: LinkedHashMap<PeerId, Option<IpAddr>>,
@@ -156,39 +156,39 @@ impl Homes {
     }
 
     /// Returns the best verdict of any link. A machine that has no link is not away.
-    pub(in crate::node) fn judge_whereabouts(&self) -> Verdict {
-        self.links.iter().map(|link| self.judge_link(link)).min().unwrap_or(Verdict::Admitted)
+    pub(in crate::node) fn judge_whereabouts(&self) -> Ruling {
+        self.links.iter().map(|link| self.judge_link(link)).min().unwrap_or(Ruling::Admitted)
     }
 
     /// Judges a peer that the node has neither met nor dialed, apart from the head start.
-    pub(in crate::node) fn judge_stranger(&self, ip: IpAddr) -> Verdict {
+    pub(in crate::node) fn judge_stranger(&self, ip: IpAddr) -> Ruling {
         let location = self.locate(ip);
         match location {
             Location::ThisMachine => match self.judge_whereabouts() {
                 // Otherwise, a new node on this machine may already be talking to the machine that was refused.
-                Verdict::Away if !self.has_refused_stranger => Verdict::Admitted,
+                Ruling::Away if !self.has_refused_stranger => Ruling::Admitted,
                 verdict => verdict,
             },
-            Location::Container => Verdict::Admitted,
+            Location::Container => Ruling::Admitted,
             Location::At(_) => match self.links_to(location).map(|link| self.judge_link(link)).min() {
                 Some(verdict) => verdict,
-                None if self.reading.down.iter().any(|subnet| subnet.contains(&ip)) => Verdict::LinkDown,
-                None => Verdict::Outside,
+                None if self.reading.down.iter().any(|subnet| subnet.contains(&ip)) => Ruling::LinkDown,
+                None => Ruling::Outside,
             },
         }
     }
 
     /// Judges a peer, apart from the head start.
-    pub(in crate::node) fn judge(&self, peer: &PeerId, ip: IpAddr) -> Verdict {
+    pub(in crate::node) fn judge(&self, peer: &PeerId, ip: IpAddr) -> Ruling {
         match self.judge_stranger(ip) {
-            Verdict::Wait | Verdict::Away if self.knows(peer) => Verdict::Admitted,
-            Verdict::Away if self.invited.contains(peer) => Verdict::Admitted,
+            Ruling::Wait | Ruling::Away if self.knows(peer) => Ruling::Admitted,
+            Ruling::Away if self.invited.contains(peer) => Ruling::Admitted,
             verdict => verdict,
         }
     }
 
     /// Judges a new connection.
-    pub(super) fn admit(&mut self, peer: &PeerId, ip: IpAddr, now: Instant) -> Verdict {
+    pub(super) fn admit(&mut self, peer: &PeerId, ip: IpAddr, now: Instant) -> Ruling {
         if self.has_left_place() && !self.links.is_empty() {
             self.make_place_home();
             self.review();
@@ -198,7 +198,7 @@ impl Homes {
         let Some((route, subnet)) = self.best_link_to(location).map(|link| (link.route, link.subnet())) else {
             return verdict;
         };
-        if verdict == Verdict::Away {
+        if verdict == Ruling::Away {
             self.has_refused_stranger = true;
             self.news.foreign_subnet = Some(subnet);
         }
@@ -207,7 +207,7 @@ impl Homes {
         }
         let is_head_start = now < *self.first_call_at.get_or_insert(now) + HEAD_START;
         let has_better_link = self.links.iter().any(|other| other.link.route > route);
-        if is_head_start && has_better_link { Verdict::Wait } else { verdict }
+        if is_head_start && has_better_link { Ruling::Wait } else { verdict }
     }
 
     /// Returns why the node must part with a connected peer, if it must.
@@ -218,13 +218,13 @@ impl Homes {
             Location::ThisMachine if has_other_homes => Some(Failure::PeerAway),
             Location::ThisMachine => {
                 let is_open_door = contact.is_unconfined && !self.knows(peer);
-                (is_open_door && self.judge_whereabouts() == Verdict::Away).then_some(Failure::Away)
+                (is_open_door && self.judge_whereabouts() == Ruling::Away).then_some(Failure::Away)
             }
             Location::Container => None,
             // A connection whose link is gone ends like any other that breaks.
             Location::At(ip) => {
                 let is_welcome = self.invited.contains(peer) || (self.knows(peer) && !has_other_homes);
-                (!is_welcome && self.judge_stranger(ip) == Verdict::Away).then_some(Failure::Away)
+                (!is_welcome && self.judge_stranger(ip) == Ruling::Away).then_some(Failure::Away)
             }
         }
     }
@@ -233,7 +233,7 @@ impl Homes {
     pub(in crate::node) fn foreign_subnet_of(&self, peer: &PeerId) -> Option<IpNet> {
         let location = self.contacts.get(peer)?.location;
         let Location::At(ip) = location else { return None };
-        self.best_link_to(location).map(Link::subnet).filter(|_| self.judge_stranger(ip) == Verdict::Away)
+        self.best_link_to(location).map(Link::subnet).filter(|_| self.judge_stranger(ip) == Ruling::Away)
     }
 
     /// Returns what a peer is told. `ip` is `None` if it has a name that may lead anywhere.
@@ -385,16 +385,16 @@ impl Homes {
         self.links_to(location).map(|link| &link.link).max_by_key(|link| link.route)
     }
 
-    fn judge_link(&self, link: &PresentLink) -> Verdict {
+    fn judge_link(&self, link: &PresentLink) -> Ruling {
         // It is not known yet whether a data directory without a home has been taken elsewhere.
-        if self.saved.place.is_some_and(|place| self.judge_presence(place) == Verdict::Wait) {
-            return Verdict::Wait;
+        if self.saved.place.is_some_and(|place| self.judge_presence(place) == Ruling::Wait) {
+            return Ruling::Wait;
         }
-        self.saved.homes.iter().map(|home| link.judge(*home)).min().unwrap_or(Verdict::Admitted)
+        self.saved.homes.iter().map(|home| link.judge(*home)).min().unwrap_or(Ruling::Admitted)
     }
 
-    fn judge_presence(&self, home: Home) -> Verdict {
-        self.links.iter().map(|link| link.judge(home)).min().unwrap_or(Verdict::Away)
+    fn judge_presence(&self, home: Home) -> Ruling {
+        self.links.iter().map(|link| link.judge(home)).min().unwrap_or(Ruling::Away)
     }
 
     fn shares_home(&self, label: &Label) -> bool {
@@ -414,7 +414,7 @@ impl Homes {
         for peer in peers {
             self.agree_with(peer);
         }
-        if self.judge_whereabouts() == Verdict::Away {
+        if self.judge_whereabouts() == Ruling::Away {
             self.news.foreign_subnet = self.best_link_to(Location::ThisMachine).map(Link::subnet);
         }
         self.news.has_changed |= self.saved != before;
@@ -426,7 +426,7 @@ impl Homes {
         let mut present: Vec<Home> = Vec::new();
         for home in mem::take(&mut self.saved.homes) {
             let is_bridge = home.digest().is_none() && self.reading.bridges.iter().any(|own| home.is_in_subnet(*own));
-            let links = self.links.iter().filter(|link| link.judge(home) == Verdict::Admitted);
+            let links = self.links.iter().filter(|link| link.judge(home) == Ruling::Admitted);
             match links.map(|link| home.update(&link.link)).next() {
                 Some(home) if !present.contains(&home) => present.push(home),
                 None if !is_bridge => absent.push(home),
@@ -438,7 +438,7 @@ impl Homes {
     }
 
     fn has_left_place(&self) -> bool {
-        self.saved.place.is_some_and(|place| self.judge_presence(place) == Verdict::Away)
+        self.saved.place.is_some_and(|place| self.judge_presence(place) == Ruling::Away)
     }
 
     fn make_place_home(&mut self) {
@@ -457,7 +457,7 @@ impl Homes {
             return;
         }
         // A link without a router may be the adapter of a virtual machine, which is present everywhere.
-        let is_kept = |place: &Home| place.digest().is_some() || self.judge_presence(*place) == Verdict::Wait;
+        let is_kept = |place: &Home| place.digest().is_some() || self.judge_presence(*place) == Ruling::Wait;
         let best = self.best_link_to(Location::ThisMachine).map(Home::at);
         self.saved.place = self.saved.place.filter(is_kept).or(best);
     }
@@ -494,8 +494,8 @@ impl Homes {
             Location::At(ip) => Some(ip),
             Location::ThisMachine | Location::Container => None,
         };
-        let verdict = ip.map_or(Verdict::Admitted, |ip| self.judge_stranger(ip));
-        if verdict == Verdict::Admitted {
+        let verdict = ip.map_or(Ruling::Admitted, |ip| self.judge_stranger(ip));
+        if verdict == Ruling::Admitted {
             if role == Role::Server {
                 self.invited.remove(&peer);
             }
@@ -515,7 +515,7 @@ impl Homes {
             link.filter(|_| role > Role::Bystander).map(|link| vec![Home::at(link)])
         } else {
             // The peer's values would otherwise travel on through this node. Its own stay where they were saved.
-            let is_here = label.homes().any(|home| self.judge_presence(home) == Verdict::Admitted);
+            let is_here = label.homes().any(|home| self.judge_presence(home) == Ruling::Admitted);
             let place = self.saved.place.filter(|place| !is_here && !label.homes().any(|home| home.may_equal(*place)));
             Some(place.map_or_else(|| label.homes().take(MAX_HOMES).collect(), |place| vec![place]))
         }
@@ -527,7 +527,7 @@ impl Homes {
         };
         let is_new_home = |link: &&PresentLink| match *location {
             Location::ThisMachine => {
-                self.shares_home(label) && label.homes().any(|home| link.judge(home) == Verdict::Admitted)
+                self.shares_home(label) && label.homes().any(|home| link.judge(home) == Ruling::Admitted)
             }
             Location::Container => false,
             Location::At(ip) => {
@@ -538,7 +538,7 @@ impl Homes {
                 was_dialed || (is_current && (has_stayed || (is_claimed && self.shares_home(label))))
             }
         };
-        let foreign = self.links_to(*location).filter(|link| self.judge_link(link) == Verdict::Away);
+        let foreign = self.links_to(*location).filter(|link| self.judge_link(link) == Ruling::Away);
         foreign.filter(is_new_home).map(|link| Home::at(&link.link)).collect()
     }
 

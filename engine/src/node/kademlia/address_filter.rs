@@ -12,7 +12,7 @@ use libp2p::{
 };
 
 use crate::node::{
-    home::{Gate, Verdict},
+    home::{Gate, Ruling},
     host::interfaces,
     transport::{self, ResolvedDials},
 };
@@ -95,12 +95,12 @@ impl AddressFilter {
         closer_peers.retain_mut(|KadPeer { node_id, multiaddrs, .. }| {
             // A name may lead anywhere, and a peer on the local network also has an IP address.
             let judge = |address: &Multiaddr| {
-                transport::canonical_ip(address).map_or(Verdict::Outside, |ip| homes.judge(node_id, ip))
+                transport::canonical_ip(address).map_or(Ruling::Outside, |ip| homes.judge(node_id, ip))
             };
             let Some(best) = multiaddrs.iter().map(judge).min() else { return true };
-            has_outsider |= best == Verdict::Outside && !homes.knows(node_id);
-            multiaddrs.retain(|address| judge(address) < Verdict::Away);
-            best < Verdict::Away
+            has_outsider |= best == Ruling::Outside && !homes.knows(node_id);
+            multiaddrs.retain(|address| judge(address) < Ruling::Away);
+            best < Ruling::Away
         });
         has_outsider.then_some(*query_id)
     }

@@ -15,7 +15,7 @@
 mod admission;
 mod announcer;
 
-pub(in crate::node) use admission::Verdict;
+pub(in crate::node) use admission::Screening;
 pub(super) use announcer::AnnouncerConfig;
 
 use std::{
@@ -63,7 +63,7 @@ type OutboundProtocol = Either<KadProtocol, ReadyUpgrade<StreamProtocol>>;
 #[derive(Debug)]
 pub(in crate::node) enum HandlerInput {
     Kad(ToHandler),
-    Verdict(Verdict),
+    Screening(Screening),
 }
 
 #[derive(Debug)]
@@ -98,7 +98,7 @@ impl Handler {
             request_count: 0,
             unopened: VecDeque::new(),
             announcer: Announcer::new(config),
-            admission: if awaits_verdict { Admission::pending() } else { Admission::Decided(Verdict::Admitted) },
+            admission: if awaits_verdict { Admission::pending() } else { Admission::Decided(Screening::Admitted) },
             confirmation: None,
             may_pipeline,
             is_known_server: false,
@@ -204,7 +204,7 @@ impl ConnectionHandler for Handler {
         }
         loop {
             match self.admission.poll(cx) {
-                Poll::Ready(Verdict::Admitted) => {
+                Poll::Ready(Screening::Admitted) => {
                     if let Some(event) = self.confirmation.take() {
                         return Poll::Ready(ConnectionHandlerEvent::NotifyBehaviour(HandlerEvent::Kad(*event)));
                     }
@@ -212,7 +212,7 @@ impl ConnectionHandler for Handler {
                         return Poll::Ready(ConnectionHandlerEvent::OutboundSubstreamRequest { protocol });
                     }
                 }
-                Poll::Ready(Verdict::Excluded) => self.refuse_unopened(),
+                Poll::Ready(Screening::Excluded) => self.refuse_unopened(),
                 Poll::Pending => {}
             }
             if let Some(timeout) = &mut self.decision_timeout {
@@ -244,7 +244,7 @@ impl ConnectionHandler for Handler {
     fn on_behaviour_event(&mut self, input: HandlerInput) {
         let mut event = match input {
             HandlerInput::Kad(event) => event,
-            HandlerInput::Verdict(verdict) => {
+            HandlerInput::Screening(verdict) => {
                 self.admission = Admission::Decided(verdict);
                 return;
             }

@@ -55,7 +55,7 @@ pub(super) struct Decisions {
 
 impl Decisions {
     /// Returns whether a request has reached `threshold`. If not, makes sure that the next poll is due by then.
-    fn poll_threshold(&mut self, request: &Request, threshold: Option<Duration>, now: Instant) -> bool {
+    fn poll_threshold(&mut self, request: &AwaitedRequest, threshold: Option<Duration>, now: Instant) -> bool {
         let Some(deadline) = threshold.and_then(|threshold| request.started_at.checked_add(threshold)) else {
             return false;
         };
@@ -76,14 +76,14 @@ pub(super) struct Pacer {
 /// The current lookup or store phase of a query.
 #[derive(Default)]
 struct QueryPhase {
-    awaited: HashMap<PeerId, Request>,
+    awaited: HashMap<PeerId, AwaitedRequest>,
     /// This is `None` for a phase that waits for its slow peers.
     early_end: Option<Box<EarlyEnd>>,
     is_widened: bool,
     dialed_early: HashSet<PeerId>,
 }
 
-struct Request {
+struct AwaitedRequest {
     kind: RpcKind,
     /// When the request began, before any dial.
     started_at: Instant,
@@ -139,13 +139,14 @@ impl Pacer {
 
         match rpc.phase {
             Phase::Dialing | Phase::Asked { .. } => {
-                let new = Request { kind: rpc.kind, started_at: now, needs_dial: false, is_slow: false };
+                let new = AwaitedRequest { kind: rpc.kind, started_at: now, needs_dial: false, is_slow: false };
                 let request = query.awaited.entry(rpc.peer).or_insert(new);
                 request.needs_dial = rpc.phase != Phase::Asked { after_dial: false };
             }
             Phase::Answered { .. } => {
                 // A request that has joined an early dial has waited for only a part of it.
-                let is_typical = |request: &Request| !request.needs_dial || !query.dialed_early.contains(&rpc.peer);
+                let is_typical =
+                    |request: &AwaitedRequest| !request.needs_dial || !query.dialed_early.contains(&rpc.peer);
                 if let Some(request) = query.awaited.remove(&rpc.peer).filter(is_typical) {
                     self.thresholds.on_response(now - request.started_at, request.needs_dial);
                 }

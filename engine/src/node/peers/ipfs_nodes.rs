@@ -14,7 +14,7 @@ use super::Peers;
 use crate::{
     dht::{LAN_PROTOCOL, PROTOCOL, PeerId},
     event::Event,
-    node::{context::Context, kademlia::Verdict},
+    node::{context::Context, kademlia::Screening},
 };
 
 #[derive(Default)]
@@ -36,7 +36,7 @@ impl Peers {
             identify::Event::Error { peer_id, error: StreamUpgradeError::NegotiationFailed, .. }
                 if !self.ipfs_nodes.excluded.contains_key(peer_id) =>
             {
-                ctx.kademlia_mut().set_verdict(*peer_id, Verdict::Admitted);
+                ctx.kademlia_mut().set_verdict(*peer_id, Screening::Admitted);
                 return;
             }
             _ => return,
@@ -46,7 +46,7 @@ impl Peers {
         self.ipfs_nodes.are_wanted |= serves_both && self.is_chosen(ctx, peer);
         // Kubo starts as a client of the public DHT, and may become a server at any time.
         let is_excluded = serves(info, LAN_PROTOCOL) && !self.ipfs_nodes.are_wanted;
-        ctx.kademlia_mut().set_verdict(peer, if is_excluded { Verdict::Excluded } else { Verdict::Admitted });
+        ctx.kademlia_mut().set_verdict(peer, if is_excluded { Screening::Excluded } else { Screening::Admitted });
 
         if is_excluded {
             self.ipfs_nodes.excluded.insert(peer, (connection, info.clone()));

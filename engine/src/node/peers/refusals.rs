@@ -5,7 +5,7 @@ use libp2p::swarm::{ConnectionId, dial_opts::PeerCondition};
 use super::{Peers, dial::redial_options, dial_failure_reply};
 use crate::{
     dht::{Change, Failure, Multiaddr, NodeEvent, PeerId, strip_peer_id},
-    node::{context::Context, home::Verdict, routing::Routing, transport},
+    node::{context::Context, home::Ruling, routing::Routing, transport},
 };
 
 impl Peers {
@@ -54,7 +54,7 @@ impl Peers {
     pub(in crate::node) fn nearby_address(&self, ctx: &mut Context, peer: PeerId) -> Option<Multiaddr> {
         let addresses = self.addresses(ctx, peer).into_iter().map(strip_peer_id);
         let homes = ctx.gate.as_ref()?.lock();
-        let is_admitted = |ip| homes.judge(&peer, ip) == Verdict::Admitted;
+        let is_admitted = |ip| homes.judge(&peer, ip) == Ruling::Admitted;
         let nearby = addresses.filter(|address| transport::canonical_ip(address).is_some_and(is_admitted));
         nearby.min_by_key(|address| address.iter().count())
     }

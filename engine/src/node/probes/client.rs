@@ -35,7 +35,7 @@ use crate::{
         peers::IdentifyInfo,
         timing::lenient_timeout,
         transport::{self, CircuitError, Connection, DialLog, Hooks, Refusal, SharedTransport, Transport},
-        wire::{self, Request, Response},
+        wire::{self, DirectRequest, Response},
     },
 };
 
@@ -223,7 +223,7 @@ impl Client {
 
     /// Sends a request and waits up to [`RESPONSE_TIMEOUT`] for the response.
     pub(in crate::node) async fn send_request(&mut self, kind: RpcKind, key: Key) -> Result<Response, Failure> {
-        let result = lenient_timeout(RESPONSE_TIMEOUT, self.exchange(Request { kind, key })).await;
+        let result = lenient_timeout(RESPONSE_TIMEOUT, self.exchange(DirectRequest { kind, key })).await;
         result.unwrap_or(Err(Failure::TimedOut)).map_err(|failure| self.refusal().unwrap_or(failure))
     }
 
@@ -232,7 +232,7 @@ impl Client {
         Refusal::find_in(&self.identify_info.as_ref()?.protocols)
     }
 
-    async fn exchange(&mut self, request: Request) -> Result<Response, Failure> {
+    async fn exchange(&mut self, request: DirectRequest) -> Result<Response, Failure> {
         let request_id = match &mut self.connection {
             ClientConnection::Owned(swarm) => swarm.behaviour_mut().dht.send_request(self.peer, request),
             ClientConnection::Borrowed(lender) => return lender.send_request(self.peer, request).await,
@@ -295,7 +295,7 @@ impl Client {
         let ClientConnection::Owned(swarm) = &mut self.connection else {
             // The main node cannot ping on demand, so a request serves as the round trip.
             let sent_at = Instant::now();
-            self.exchange(Request { kind: RpcKind::FindNode, key: Key::new(self.peer.to_bytes()) }).await?;
+            self.exchange(DirectRequest { kind: RpcKind::FindNode, key: Key::new(self.peer.to_bytes()) }).await?;
             return Ok(sent_at.elapsed());
         };
         swarm.behaviour_mut().echo.send_request(self.peer, echo::new_payload());

@@ -10,10 +10,10 @@ use crate::{
     node::{
         context::Context,
         exchanges::ExchangeId,
-        home::Verdict,
+        home::Ruling,
         peers::{IdentifyInfo, Peers},
         transport,
-        wire::{self, Request, Response},
+        wire::{self, DirectRequest, Response},
     },
 };
 
@@ -38,7 +38,7 @@ enum LoanKind {
     /// Asks whether there is a connection to borrow.
     Connection(oneshot::Sender<ConnectionInfo>),
     /// Sends a request over the node's connection.
-    Send(Request, ResponseSender),
+    Send(DirectRequest, ResponseSender),
 }
 
 /// The node's end of the channel, and the requests that it has sent on behalf of clients.
@@ -68,7 +68,7 @@ impl Loans {
         let Some(connected) = peers.connected().get(&peer) else { return };
         let round_trip = ctx.kademlia().round_trip(&peer);
         let gate = ctx.gate.as_ref().zip(transport::canonical_ip(&connected.address));
-        let is_away = gate.is_some_and(|(gate, ip)| gate.lock().judge_stranger(ip) == Verdict::Away);
+        let is_away = gate.is_some_and(|(gate, ip)| gate.lock().judge_stranger(ip) == Ruling::Away);
         let Some(behaviour) = ctx.swarm.behaviour_mut().lent.as_mut() else { return };
 
         match kind {
@@ -122,7 +122,7 @@ impl Lender {
         self.connection_info(peer).await.is_some_and(|connection| connection.is_away)
     }
 
-    pub(super) async fn send_request(&self, peer: PeerId, request: Request) -> Result<Response, Failure> {
+    pub(super) async fn send_request(&self, peer: PeerId, request: DirectRequest) -> Result<Response, Failure> {
         let (reply_tx, reply_rx) = oneshot::channel();
         // If the node has shut down, this drops `reply_tx`, which is reported as a closed connection below.
         let _ = self.0.send(LoanRequest { peer, kind: LoanKind::Send(request, reply_tx) });

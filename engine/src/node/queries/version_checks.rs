@@ -25,7 +25,7 @@ use crate::{
         PeerNeed,
         context::Context,
         exchanges::ExchangeId,
-        home::Verdict,
+        home::Ruling,
         kademlia::{FinishedQuery, Step},
         store::record_key,
         upkeep::{Doubt, FoundCopy},
@@ -99,7 +99,7 @@ impl Queries {
     pub(in crate::node) fn check_query(&mut self, ctx: &mut Context, finished: FinishedQuery) {
         let id = finished.end.id;
         let needs_peer = match (ctx.config.needs_peer, &ctx.gate) {
-            (PeerNeed::WhileAway, Some(gate)) => gate.lock().judge_whereabouts() == Verdict::Away,
+            (PeerNeed::WhileAway, Some(gate)) => gate.lock().judge_whereabouts() == Ruling::Away,
             (need, _) => need == PeerNeed::Always,
         };
         if needs_peer

@@ -24,7 +24,7 @@ pub(super) struct Server {
 
 /// A request that is waiting for its response.
 #[derive(Clone)]
-pub(super) struct Request {
+pub(super) struct DialBackRequest {
     pub(super) server: Server,
     pub(super) address: Multiaddr,
     pub(super) nonce: u64,
@@ -35,7 +35,7 @@ pub(super) struct Request {
 /// One check of all addresses.
 pub(super) struct Check {
     addresses: Vec<AddressProgress>,
-    requests: Vec<Request>,
+    requests: Vec<DialBackRequest>,
 }
 
 struct AddressProgress {
@@ -76,7 +76,7 @@ impl Check {
     /// Returns the requests to send now.
     ///
     /// Each server gets one request at a time, because go-libp2p would use one dial-back connection for all of them.
-    pub(super) fn next_requests(&mut self, servers: &[Server]) -> Vec<Request> {
+    pub(super) fn next_requests(&mut self, servers: &[Server]) -> Vec<DialBackRequest> {
         let first_new = self.requests.len();
         for progress in self.addresses.iter_mut().filter(|progress| progress.needs_request()) {
             let address = progress.check.address.clone();
@@ -89,7 +89,7 @@ impl Check {
             // A server that is connected over IPv6 can certainly dial an IPv6 address.
             if let Some(server) = candidates.min_by_key(|server| is_ipv6(&server.address) != is_ipv6(&address)) {
                 progress.asked.push(server.peer);
-                self.requests.push(Request {
+                self.requests.push(DialBackRequest {
                     server: server.clone(),
                     address,
                     nonce: fastrand::u64(1..),
@@ -102,14 +102,15 @@ impl Check {
 
     /// Records the arrival of a nonce. Returns whether it belongs to a request.
     pub(super) fn on_dial_back(&mut self, nonce: u64, connection: ConnectionId) -> bool {
-        let is_match = |request: &&mut Request| request.nonce == nonce && request.server.connection != connection;
+        let is_match =
+            |request: &&mut DialBackRequest| request.nonce == nonce && request.server.connection != connection;
         let Some(request) = self.requests.iter_mut().find(is_match) else { return false };
         request.dial_back = Some(connection);
         true
     }
 
     /// Ends a request, and returns it.
-    pub(super) fn on_response(&mut self, nonce: u64, response: Response) -> Option<Request> {
+    pub(super) fn on_response(&mut self, nonce: u64, response: Response) -> Option<DialBackRequest> {
         let index = self.requests.iter().position(|request| request.nonce == nonce)?;
         let request = self.requests.remove(index);
         let progress = self.addresses.iter_mut().find(|progress| progress.check.address == request.address)?;

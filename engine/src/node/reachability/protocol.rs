@@ -34,7 +34,7 @@ pub(super) enum Response {
 
 /// Exactly one of the fields is set.
 #[derive(Clone, PartialEq, prost::Message)]
-struct Message {
+struct AutoNatMessage {
     #[prost(message, optional, tag = "1")]
     dial_request: Option<DialRequest>,
     #[prost(message, optional, tag = "2")]
@@ -86,13 +86,13 @@ pub(super) async fn request_dial(
     nonce: u64,
 ) -> io::Result<Response> {
     let request = DialRequest { addresses: vec![address.to_vec()], nonce };
-    write(stream, &Message { dial_request: Some(request), ..Message::default() }).await?;
-    let mut message: Message = read(stream).await?;
+    write(stream, &AutoNatMessage { dial_request: Some(request), ..AutoNatMessage::default() }).await?;
+    let mut message: AutoNatMessage = read(stream).await?;
 
     // A server makes a client pay for a dial to another IP address, so that it cannot be used to amplify an attack.
     if let Some(DataRequest { byte_count: byte_count @ ..=MAX_DIAL_DATA }) = message.data_request {
         let data_response = Some(DataResponse { data: vec![0; DIAL_DATA_CHUNK.into()] });
-        let chunk = Message { data_response, ..Message::default() };
+        let chunk = AutoNatMessage { data_response, ..AutoNatMessage::default() };
         for _ in 0..byte_count.div_ceil(DIAL_DATA_CHUNK.into()) {
             write(stream, &chunk).await?;
         }
@@ -122,7 +122,7 @@ async fn read<M: prost::Message + Default>(stream: &mut (impl AsyncRead + Unpin)
     M::decode(bytes.as_slice()).map_err(|error| io::Error::new(io::ErrorKind::InvalidData, error))
 }
 
-async fn write(stream: &mut (impl AsyncWrite + Unpin), message: &Message) -> io::Result<()> {
+async fn write(stream: &mut (impl AsyncWrite + Unpin), message: &AutoNatMessage) -> io::Result<()> {
     stream.write_all(&message.encode_length_delimited_to_vec()).await?;
     stream.flush().await
 }

@@ -18,7 +18,7 @@ use super::{Connection, Transport, canonical_ip, refusal::Refusal};
 use crate::{
     dht::{Failure, peer_id_from_address},
     node::{
-        home::{Gate, Verdict},
+        home::{Gate, Ruling},
         host::interfaces,
     },
 };
@@ -81,10 +81,10 @@ impl libp2p::Transport for GatedTransport {
 
 async fn dial_peer(gate: Gate, peer: PeerId, ip: IpAddr, connecting: Connecting) -> io::Result<Connection> {
     match gate.admit(peer, ip).await {
-        Verdict::Admitted => connecting.await,
-        Verdict::Wait | Verdict::Away => Err(io::Error::other(Failure::Away)),
-        Verdict::LinkDown => Err(io::Error::other(Failure::Unreachable)),
-        Verdict::Outside => Err(outside_error(ip)),
+        Ruling::Admitted => connecting.await,
+        Ruling::Wait | Ruling::Away => Err(io::Error::other(Failure::Away)),
+        Ruling::LinkDown => Err(io::Error::other(Failure::Unreachable)),
+        Ruling::Outside => Err(outside_error(ip)),
     }
 }
 
@@ -96,8 +96,8 @@ async fn dial_for_user(gate: Gate, ip: IpAddr, connecting: Connecting) -> io::Re
     gate.lock().invite(peer);
     // This brings the links up to date, by which the peer may add a home.
     match gate.admit_connected(peer, ip).await {
-        Verdict::LinkDown | Verdict::Outside => Err(outside_error(ip)),
-        Verdict::Admitted | Verdict::Wait | Verdict::Away => Ok((peer, muxer)),
+        Ruling::LinkDown | Ruling::Outside => Err(outside_error(ip)),
+        Ruling::Admitted | Ruling::Wait | Ruling::Away => Ok((peer, muxer)),
     }
 }
 
@@ -110,9 +110,9 @@ fn outside_error(ip: IpAddr) -> io::Error {
 async fn accept(gate: Gate, public_key: PublicKey, ip: IpAddr, connecting: Connecting) -> io::Result<Connection> {
     let (peer, muxer) = connecting.await?;
     let (refusal, failure) = match gate.admit_connected(peer, ip).await {
-        Verdict::Admitted => return Ok((peer, muxer)),
-        Verdict::Wait | Verdict::Away => (Refusal::Away, Failure::Away),
-        Verdict::LinkDown | Verdict::Outside => {
+        Ruling::Admitted => return Ok((peer, muxer)),
+        Ruling::Wait | Ruling::Away => (Refusal::Away, Failure::Away),
+        Ruling::LinkDown | Ruling::Outside => {
             gate.lock().on_outsider_refused(ip);
             (Refusal::LocalOnly, Failure::NotLocal)
         }

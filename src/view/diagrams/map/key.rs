@@ -7,7 +7,7 @@ use super::{
     copies::{Copies, has_recovered},
     draw_answer_and_tree, draw_tree, lead_with_crawl,
     mark::Mark,
-    tree::{Bracket, Center, Request, Tree},
+    tree::{Bracket, Center, MarkedRequest, Tree},
 };
 use crate::{
     ui::lists::node_list::SortTarget,
@@ -146,9 +146,9 @@ impl<'a> KeyMap<'a> {
     }
 
     /// The lines of the hops tell how the lookup went, so a response stays there when the value is stored.
-    fn on_hop_line(&self, peer: &PeerId, request: Request) -> Request {
+    fn on_hop_line(&self, peer: &PeerId, request: MarkedRequest) -> MarkedRequest {
         let has_responded = self.query.and_then(Query::lookup).is_some_and(|lookup| lookup.has_response_from(peer));
-        Request { mark: if has_responded { Mark::Responded } else { request.mark }, ..request }
+        MarkedRequest { mark: if has_responded { Mark::Responded } else { request.mark }, ..request }
     }
 
     fn shows_hops(&self) -> bool {
@@ -160,7 +160,7 @@ impl<'a> KeyMap<'a> {
     }
 
     /// Returns the peers that the query has contacted or contacts next, closest first, and marked as in its diagram.
-    fn requests(&self) -> Vec<(PeerId, Request)> {
+    fn requests(&self) -> Vec<(PeerId, MarkedRequest)> {
         let Some(query) = self.shown_query() else { return Vec::new() };
         let Some(lookup) = query.lookup() else { return Vec::new() };
         let next = next_peers(self.scene, query);
@@ -182,7 +182,7 @@ impl<'a> KeyMap<'a> {
                     _ => continue,
                 },
             };
-            requests.push((peer.id, Request { distance: *distance, hop: usize::from(peer.depth) + 1, mark }));
+            requests.push((peer.id, MarkedRequest { distance: *distance, hop: usize::from(peer.depth) + 1, mark }));
         }
         requests
     }
@@ -222,7 +222,7 @@ impl<'a> KeyMap<'a> {
         &self,
         builder: &mut TreeBuilder,
         copies: &Copies,
-        requests: &[(PeerId, Request)],
+        requests: &[(PeerId, MarkedRequest)],
         route: &[PeerId],
     ) -> Vec<Mark> {
         let state = self.scene.state;
@@ -328,7 +328,7 @@ pub(super) fn name_counted_nodes(tree: &mut Tree) {
 
 /// Marks the holders and the k closest nodes. Until the closest nodes are expected to have a copy, their marks show the
 /// state of the lookup's requests to them.
-fn mark_copies(builder: &mut TreeBuilder, copies: &Copies, requests: &[(PeerId, Request)]) {
+fn mark_copies(builder: &mut TreeBuilder, copies: &Copies, requests: &[(PeerId, MarkedRequest)]) {
     for (peer, mark) in copies.holder_marks().take(MAX_MARKS_PER_KIND) {
         builder.mark(peer, mark);
     }

@@ -50,7 +50,7 @@ pub(super) struct Tree {
     pub(super) hides_route: bool,
     /// The requests to draw below the tree in place of the route, one line per hop. Rows are reserved even for an empty
     /// list, so that the tree stands still when the lookup starts.
-    pub(super) requests: Option<Vec<Request>>,
+    pub(super) requests: Option<Vec<MarkedRequest>>,
     /// Whether the map shows where a lookup would start. It then has no route and no request.
     pub(super) is_preview: bool,
     pub(super) selected_level: Option<u16>,
@@ -92,7 +92,7 @@ pub(super) struct Node {
 
 /// A request that a lookup has sent, or sends next.
 #[derive(Clone, Copy, Debug)]
-pub(super) struct Request {
+pub(super) struct MarkedRequest {
     /// The recipient's distance to the key.
     pub(super) distance: Distance,
     /// The recipient's referral depth, from 1.

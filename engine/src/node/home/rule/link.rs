@@ -2,7 +2,7 @@
 
 use std::time::{Duration, Instant};
 
-use super::Verdict;
+use super::Ruling;
 use crate::node::{
     home::network::{Home, Recognition},
     host::links::{Link, Router},
@@ -41,17 +41,17 @@ impl PresentLink {
         }
     }
 
-    pub(super) fn judge(&self, home: Home) -> Verdict {
+    pub(super) fn judge(&self, home: Home) -> Ruling {
         match home.recognize(&self.link) {
-            Recognition::ByRouter(_) if self.is_settling => Verdict::Wait,
-            Recognition::Certain(true) | Recognition::ByRouter(true) => Verdict::Admitted,
-            Recognition::Certain(false) | Recognition::ByRouter(false) => Verdict::Away,
+            Recognition::ByRouter(_) if self.is_settling => Ruling::Wait,
+            Recognition::Certain(true) | Recognition::ByRouter(true) => Ruling::Admitted,
+            Recognition::Certain(false) | Recognition::ByRouter(false) => Ruling::Away,
         }
     }
 
     /// Returns whether this is a home, or was until its router fell silent a moment ago.
     pub(super) fn is(&self, home: Home) -> bool {
         let has_its_router = home.digest().is_some() && home.recognize(&self.link) == Recognition::ByRouter(true);
-        has_its_router || self.judge(home) == Verdict::Admitted
+        has_its_router || self.judge(home) == Ruling::Admitted
     }
 }

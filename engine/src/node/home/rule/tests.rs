@@ -1,6 +1,6 @@
 //! The rule as tables. A link is written like a home: this machine's address, and after `@` the digest of the router.
 
-use Verdict::{Admitted, Away, LinkDown, Outside, Wait};
+use Ruling::{Admitted, Away, LinkDown, Outside, Wait};
 
 use super::*;
 use crate::{
@@ -82,7 +82,7 @@ impl Node {
         }
     }
 
-    fn admit(&mut self, address: &str, standing: Standing) -> Verdict {
+    fn admit(&mut self, address: &str, standing: Standing) -> Ruling {
         match standing {
             Stranger => {}
             Known => self.homes.remember(peer(1), None),

@@ -13,7 +13,7 @@ const IDENTIFY_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// Whether kad may send requests on a connection, and insert its peer into the routing table.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(in crate::node) enum Verdict {
+pub(in crate::node) enum Screening {
     Admitted,
     /// Requests fail as if the peer did not support the protocol.
     Excluded,
@@ -21,7 +21,7 @@ pub(in crate::node) enum Verdict {
 
 pub(super) enum Admission {
     Pending(Pin<Box<Sleep>>),
-    Decided(Verdict),
+    Decided(Screening),
 }
 
 impl Admission {
@@ -29,10 +29,10 @@ impl Admission {
         Self::Pending(Box::pin(sleep(IDENTIFY_TIMEOUT)))
     }
 
-    pub(super) fn poll(&mut self, cx: &mut Context<'_>) -> Poll<Verdict> {
+    pub(super) fn poll(&mut self, cx: &mut Context<'_>) -> Poll<Screening> {
         match self {
             Self::Decided(verdict) => Poll::Ready(*verdict),
-            Self::Pending(timeout) => timeout.as_mut().poll(cx).map(|()| Verdict::Admitted),
+            Self::Pending(timeout) => timeout.as_mut().poll(cx).map(|()| Screening::Admitted),
         }
     }
 }

@@ -41,7 +41,7 @@ pub(super) struct Node {
 }
 
 /// Something that is on its way to a node.
-enum Message {
+enum Transmission {
     PutValue { from: usize, record: Record },
     Request { from: usize, request: Request, is_late: bool },
     Response { from: usize, response: Option<Response> },
@@ -56,7 +56,7 @@ pub(super) struct Network {
     pub(super) now: Instant,
     clock: SystemTime,
     pub(super) nodes: Vec<Node>,
-    in_flight: BTreeMap<(Instant, u64), (usize, Message)>,
+    in_flight: BTreeMap<(Instant, u64), (usize, Transmission)>,
     /// The requests from the first node to the second arrive only after they have timed out.
     pub(super) late_link: Option<(usize, usize)>,
     /// This node reaches all sides of a partition.
@@ -118,7 +118,7 @@ impl Network {
 
     pub(super) fn switch_off(&mut self, index: usize) {
         self.move_to(index, None);
-        self.in_flight.retain(|_, (to, message)| *to != index || matches!(message, Message::Request { .. }));
+        self.in_flight.retain(|_, (to, message)| *to != index || matches!(message, Transmission::Request { .. }));
     }
 
     /// Starts a node again with the values that it had.
@@ -260,12 +260,16 @@ impl Network {
         match action {
             Action::LookUp(job) => {
                 let result = self.look_up(from, &job.record.key);
-                self.deliver(from, Duration::ZERO, Message::LookedUp(job, result));
+                self.deliver(from, Duration::ZERO, Transmission::LookedUp(job, result));
             }
             Action::Announce(job) => {
                 let accepted = self.look_up(from, &job.record.key).responders;
                 self.nodes[from].machine.renewals.push(Vec::new());
-                self.deliver(from, Duration::ZERO, Message::Sent(job, JobResult { accepted, ..JobResult::default() }));
+                self.deliver(
+                    from,
+                    Duration::ZERO,
+                    Transmission::Sent(job, JobResult { accepted, ..JobResult::default() }),
+                );
             }
             Action::Send { job, record, peers } => self.send(from, Some(job), &record, &peers),
             Action::Offer { peer, request } => {
@@ -274,32 +278,34 @@ impl Network {
                 self.request_count += 1;
                 let is_late = self.late_link == Some((from, to));
                 if is_late {
-                    self.deliver(from, RESPONSE_TIMEOUT, Message::Response { from: to, response: None });
+                    self.deliver(from, RESPONSE_TIMEOUT, Transmission::Response { from: to, response: None });
                 }
-                self.deliver(to, self.delay(from, to), Message::Request { from, request, is_late });
+                self.deliver(to, self.delay(from, to), Transmission::Request { from, request, is_late });
             }
             Action::Report(report) => self.reports.push(report),
             Action::MarkSent(_) | Action::MarkOutdated(_) => {}
         }
     }
 
-    fn receive(&mut self, index: usize, message: Message) {
+    fn receive(&mut self, index: usize, message: Transmission) {
         let sender = match message {
-            Message::PutValue { from, .. } | Message::Request { from, .. } | Message::Response { from, .. } => from,
-            Message::LookedUp(..) | Message::Sent(..) => index,
+            Transmission::PutValue { from, .. }
+            | Transmission::Request { from, .. }
+            | Transmission::Response { from, .. } => from,
+            Transmission::LookedUp(..) | Transmission::Sent(..) => index,
         };
         let is_reachable = self.is_reachable(sender, index);
         let peer = self.nodes[sender].peer;
         let Node { machine, upkeep, settling, kind, peer: own_id, .. } = &mut self.nodes[index];
         match message {
             // kad drops a value that names the receiver as its publisher.
-            Message::PutValue { record, .. } if !is_reachable || record.publisher == Some(*own_id) => {}
-            Message::PutValue { record, .. } if *kind == PeerKind::Versioned => {
+            Transmission::PutValue { record, .. } if !is_reachable || record.publisher == Some(*own_id) => {}
+            Transmission::PutValue { record, .. } if *kind == PeerKind::Versioned => {
                 let expires = record.expires.min(Some(self.now + upkeep.settings.record_ttl));
                 let change = StoreChange::Received { record: Record { expires, ..record }, sender: peer };
                 upkeep.on_store_change(change, machine, self.now);
             }
-            Message::PutValue { record: Record { key, value, publisher, expires }, .. } => {
+            Transmission::PutValue { record: Record { key, value, publisher, expires }, .. } => {
                 let stamp = Stamp::new(Version::UNKNOWN, &value);
                 let expires = expires.expect("every value is sent with a TTL");
                 machine.store(
@@ -308,16 +314,18 @@ impl Network {
                     HeldValue { stamp, publisher, expires, role: Role::Replica { sender: peer } },
                 );
             }
-            Message::Request { request, is_late, .. } => {
+            Transmission::Request { request, is_late, .. } => {
                 let response = if is_reachable { upkeep.on_request(peer, request, machine, self.now) } else { None };
                 if !is_late {
-                    self.deliver(sender, Duration::ZERO, Message::Response { from: index, response });
+                    self.deliver(sender, Duration::ZERO, Transmission::Response { from: index, response });
                 }
             }
-            Message::Response { response: Some(response), .. } => upkeep.on_response(peer, response, machine, self.now),
-            Message::Response { response: None, .. } => upkeep.on_request_failed(peer, machine, self.now),
-            Message::LookedUp(job, result) => upkeep.on_looked_up(job, &result, machine, self.now),
-            Message::Sent(job, result) => settling.push((job, result)),
+            Transmission::Response { response: Some(response), .. } => {
+                upkeep.on_response(peer, response, machine, self.now)
+            }
+            Transmission::Response { response: None, .. } => upkeep.on_request_failed(peer, machine, self.now),
+            Transmission::LookedUp(job, result) => upkeep.on_looked_up(job, &result, machine, self.now),
+            Transmission::Sent(job, result) => settling.push((job, result)),
         }
     }
 
@@ -340,13 +348,13 @@ impl Network {
 
             self.request_count += 1;
             self.nodes[from].upkeep.on_put_value_sent(peer, &to_key(&record.key));
-            self.deliver(to, self.delay(from, to), Message::PutValue { from, record: record.clone() });
+            self.deliver(to, self.delay(from, to), Transmission::PutValue { from, record: record.clone() });
             if self.is_reachable(from, to) && self.delay(from, to).is_zero() {
                 result.accepted.push(peer);
             }
         }
         if let Some(job) = job {
-            self.deliver(from, MAX_LATENCY, Message::Sent(job, result));
+            self.deliver(from, MAX_LATENCY, Transmission::Sent(job, result));
         }
     }
 
@@ -367,7 +375,7 @@ impl Network {
         Some(copy)
     }
 
-    fn deliver(&mut self, to: usize, delay: Duration, message: Message) {
+    fn deliver(&mut self, to: usize, delay: Duration, message: Transmission) {
         let arrival = self.now + delay + MAX_LATENCY.mul_f64(self.rng.f64());
         self.in_flight.insert((arrival, self.rng.u64(..)), (to, message));
     }

@@ -84,7 +84,7 @@ struct Choice {
 
 /// The first request of a lookup to a peer, and the circumstances in which it is sent.
 #[derive(Clone, Copy)]
-pub(super) struct Request {
+pub(super) struct ChosenRequest {
     pub(super) peer: PeerId,
     pub(super) distance: Distance,
     /// The number of other requests that have no result yet.
@@ -144,8 +144,8 @@ impl ChoiceChecker {
     }
 
     /// Records a request. Returns the violations that are now certain, which may concern earlier requests.
-    pub(super) fn on_request(&mut self, request: Request) -> Vec<RuleViolation> {
-        let Request { peer, distance, .. } = request;
+    pub(super) fn on_request(&mut self, request: ChosenRequest) -> Vec<RuleViolation> {
+        let ChosenRequest { peer, distance, .. } = request;
         let index = self.request_count;
         self.record_round_start(request);
 
@@ -196,7 +196,7 @@ impl ChoiceChecker {
         self.candidates.get(distance).is_some_and(|candidate| self.known_since(candidate).is_none())
     }
 
-    fn record_round_start(&mut self, request: Request) {
+    fn record_round_start(&mut self, request: ChosenRequest) {
         let index = self.request_count;
         // Without the initial peers, it is unknown whether a response was closer than all of them.
         let may_have_stalled = !self.has_progressed || self.initial_count == 0;
@@ -258,7 +258,7 @@ impl ChoiceChecker {
         self.closer_candidates(distance, index).filter(|candidate| !candidate.has_failed).count() < self.k
     }
 
-    fn check_limit(&self, request: Request) -> Option<RuleViolation> {
+    fn check_limit(&self, request: ChosenRequest) -> Option<RuleViolation> {
         // The paper lets a round begin before the previous one has ended, so it limits only the size of a round.
         let used = if self.rules == RuleSet::Paper { self.batch_len } else { request.pending };
         let limit = self.max_round_len();
@@ -266,7 +266,7 @@ impl ChoiceChecker {
     }
 
     /// Remembers the next request if it skips closer peers.
-    fn open_choice(&mut self, request: Request, starts: &[RoundStart]) {
+    fn open_choice(&mut self, request: ChosenRequest, starts: &[RoundStart]) {
         let index = self.request_count;
         let skipped: Vec<PeerId> = self
             .closer_candidates(&request.distance, index)

@@ -23,7 +23,7 @@ use crate::view::{
     Charset, Theme,
     diagrams::map::{
         mark::Mark,
-        tree::{Center, Node, Request, Tree},
+        tree::{Center, MarkedRequest, Node, Tree},
     },
 };
 use kadscope_engine::dht::{Distance, IdSpace};
@@ -327,7 +327,7 @@ impl<'a> Grid<'a> {
     }
 
     /// Returns the requests that are drawn on the lines below a column. The lines run to the right from this node.
-    pub(super) fn requests_below(&self, index: usize) -> impl Iterator<Item = &'a Request> {
+    pub(super) fn requests_below(&self, index: usize) -> impl Iterator<Item = &'a MarkedRequest> {
         let is_crossed = self.has_hops && self.own_column < Some(index);
         let requests = self.tree.requests.iter().flatten();
         requests.filter(move |request| is_crossed && self.columns[index].contains(self.tree, &request.distance))

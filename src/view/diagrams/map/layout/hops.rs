@@ -17,7 +17,7 @@ use super::{
     drawing::{Drawing, Piece},
     grid::Grid,
 };
-use crate::view::diagrams::map::{mark::Mark, tree::Request};
+use crate::view::diagrams::map::{mark::Mark, tree::MarkedRequest};
 
 /// The width of the start of a line, such as `├ 1 `.
 const HEAD_WIDTH: usize = 4;
@@ -39,7 +39,7 @@ pub(super) fn draw(drawing: &mut Drawing, grid: &Grid) {
     }
     for (hop, y) in (1..=line_count).zip(rows) {
         // If the rows run out, the last line also takes all later hops.
-        let is_on_line = |request: &&Request| request.hop.min(line_count) == hop;
+        let is_on_line = |request: &&MarkedRequest| request.hop.min(line_count) == hop;
         let corner = if hop == line_count { "╰" } else { "├" };
         let suffix = if hop == line_count && hop < hop_count { '+' } else { ' ' };
         drawing.put(x, y, vec![Span::styled(corner, grid.theme.accent), Span::raw(format!(" {hop}{suffix}"))]);

@@ -7,7 +7,7 @@ use fastrand::Rng;
 use super::{columns::Column, *};
 use crate::view::{
     Charset,
-    diagrams::map::tree::{Bracket, Center, Node, Request},
+    diagrams::map::tree::{Bracket, Center, MarkedRequest, Node},
     widgets::{bits, names::Label},
 };
 use kadscope_engine::dht::{Distance, PeerId, Position};
@@ -80,7 +80,11 @@ impl Case {
             node.is_selected = false;
             if node.mark != Mark::ThisNode && rng.bool() {
                 node.mark = Mark::Next;
-                requests.push(Request { distance: *distance, hop: requests.len() % hop_count + 1, mark: node.mark });
+                requests.push(MarkedRequest {
+                    distance: *distance,
+                    hop: requests.len() % hop_count + 1,
+                    mark: node.mark,
+                });
             }
         }
         case.tree.requests = Some(requests);
