@@ -35,6 +35,9 @@ pub struct AgentQuirks {
     /// The implementation closes a working connection when it has too many, and not because the connection is idle. The
     /// connection managers of go-libp2p and js-libp2p do this.
     pub trims_connections: bool,
+    /// The implementation can crash on a request that is sent together with its protocol's name. py-libp2p does, once it
+    /// has become a client.
+    pub crashes_on_pipelining: bool,
 }
 
 impl AgentQuirks {
@@ -56,6 +59,7 @@ impl AgentQuirks {
             ignores_ttl: is_go || is_js || is_python,
             joins_both_ipfs_dhts: is_kubo,
             trims_connections: is_go || is_js,
+            crashes_on_pipelining: is_python,
         }
     }
 

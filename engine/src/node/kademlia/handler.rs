@@ -64,6 +64,7 @@ type OutboundProtocol = Either<KadProtocol, ReadyUpgrade<StreamProtocol>>;
 pub(in crate::node) enum HandlerInput {
     Kad(ToHandler),
     Screening(Screening),
+    StopPipelining,
 }
 
 #[derive(Debug)]
@@ -246,6 +247,10 @@ impl ConnectionHandler for Handler {
             HandlerInput::Kad(event) => event,
             HandlerInput::Screening(verdict) => {
                 self.admission = Admission::Decided(verdict);
+                return;
+            }
+            HandlerInput::StopPipelining => {
+                self.may_pipeline = false;
                 return;
             }
         };

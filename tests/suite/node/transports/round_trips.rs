@@ -17,7 +17,11 @@ use tokio::{
     time::sleep,
 };
 
-use crate::common::{NodeHarness, wait::within_deadline};
+use crate::common::{
+    NodeHarness,
+    scripted::{ScriptedPeer, return_peers},
+    wait::within_deadline,
+};
 
 /// A turn ends after this much silence. If a busy machine ends one too early, the count is too high, but never too low.
 const QUIET_TIME: Duration = Duration::from_millis(100);
@@ -108,4 +112,17 @@ async fn request_takes_four_round_trips_with_a_dial_and_one_without() {
         }
     });
     within_deadline("a request without extra round trips", attempts).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn request_to_py_libp2p_waits_until_its_protocol_is_accepted() {
+    let server = ScriptedPeer::start_with_agent("py-libp2p/0.8.1", return_peers(&[])).await;
+    let proxy = Proxy::start(&server.address).await;
+    let mut node = start_with_entry(server.peer, &proxy.address).await;
+    proxy.count_turns(&mut node).await;
+    node.wait_for_state(|state| state.peers.get(&server.peer).is_some_and(|peer| peer.agent.is_some())).await;
+
+    for _ in 0..3 {
+        assert!(proxy.count_turns(&mut node).await >= 2);
+    }
 }
