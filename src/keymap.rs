@@ -21,6 +21,7 @@ const LEADING_HINTS: &[HintLabel] = &[
     HintLabel::Unfreeze,
     HintLabel::Next,
     HintLabel::Tour,
+    HintLabel::TourCommand,
     HintLabel::Step,
     HintLabel::Play,
     HintLabel::PausePlayback,
@@ -212,6 +213,10 @@ pub fn footer_hints(ui: &Ui, state: &State, demo: &DemoNetwork) -> Vec<Hint> {
     // At the prompt, Esc would end the script, which the footer should not suggest.
     if ui.focus() == Focus::Prompt && ui.active_script().is_some() {
         available.retain(|hint| hint.label != HintLabel::Back);
+    }
+
+    if ui.focus() == Focus::Prompt && ui.active_script().is_none() && ui.script().is_some_and(Script::is_offered_tour) {
+        available.push(Hint::new("tour", HintLabel::TourCommand));
     }
 
     let find_hint = |label: &HintLabel| available.iter().find(|hint| hint.label == *label).copied();
@@ -471,6 +476,8 @@ pub enum HintLabel {
     Next,
     /// Begins the tour.
     Tour,
+    #[strum(serialize = "starts the tour")]
+    TourCommand,
     #[strum(serialize = "next pane")]
     NextPane,
     Network,

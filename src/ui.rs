@@ -473,12 +473,7 @@ impl Ui {
             Some(Layer::Script) => {
                 self.status.pending_confirmation = Some(Confirmation::EndScript);
                 let script_kind = self.script.as_ref().map_or("script", Script::kind);
-                // A tour that has not begun has no banner, so the message must say that it is paused.
-                self.show_error(if self.is_tour_offered() && self.shown_script().is_none() {
-                    "the tour is paused: Enter resumes it, and Esc again ends it".to_owned()
-                } else {
-                    format!("press Esc again to end the {script_kind}")
-                });
+                self.show_error(format!("press Esc again to end the {script_kind}"));
             }
             Some(Layer::Search) | None => self.navigation.focus = Focus::Prompt,
         }

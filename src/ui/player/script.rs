@@ -426,10 +426,14 @@ impl Script {
             return;
         }
 
+        // A stray Enter must not start a tour that was never begun, and switch back to its node.
+        if self.is_offered_tour() {
+            return self.close();
+        }
         self.phase = Phase::Suspended(detour);
         // Fill in the caption's variables now, so that its numbers keep describing the script's query rather than a
         // query that the user starts.
-        if self.active_query.is_none() && !demo.is_starting() && !self.is_offered_tour() {
+        if self.active_query.is_none() && !demo.is_starting() {
             let record = self.last_record_target();
             let fill = |text: &str| expand_variables(text, state, demo, record.as_ref());
             self.substitute_cue = self.current_cue().map(|cue| Cue {

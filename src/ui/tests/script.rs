@@ -240,11 +240,11 @@ fn only_enter_starts_the_tour() {
 
     harness.start_query(1, Kind::Put);
     harness.finish_query(1);
-    harness.perform(Action::Back);
-    let remark = harness.ui.status_message().map(|remark| remark.text.as_str());
-    assert_eq!(remark, Some("the tour is paused: Enter resumes it, and Esc again ends it"));
-    assert_eq!(harness.press_enter(), NO_COMMANDS, "Enter only shows the first caption");
-    assert!(harness.ui.is_in_tour());
+    assert!(harness.ui.active_script().is_none(), "Enter no longer belongs to the tour");
+    let footer = crate::keymap::footer_hints(&harness.ui, &harness.state, &DemoNetwork::default());
+    assert_eq!(footer[0].key, "tour");
+
+    harness.ui.play_script(Script::tour(&Key::new("other").position()));
     assert!(harness.ui.is_tour_offered());
     assert_eq!(harness.press_enter(), NO_COMMANDS);
     assert_eq!(harness.ui.suggested_script_line(), Some(suggested.as_str()));

@@ -164,11 +164,6 @@ fn markup_style(span: &CaptionSpan, theme: &Theme) -> Style {
 
 /// Returns the active script if it is suspended. Its card is then replaced with a banner that says how to resume.
 fn suspended_script<'a>(scene: &Scene<'a>) -> Option<&'a Script> {
-    // A tour that the user has not begun needs no banner, because the footer offers it. A presentation has no footer,
-    // so it keeps the banner.
-    if scene.ui.is_tour_offered() && !scene.ui.is_presenting() {
-        return None;
-    }
     scene.ui.active_script().filter(|script| script.is_suspended())
 }
 
