@@ -279,7 +279,7 @@ impl Ui {
         ) {
             self.navigation.scroll = ScrollOffsets::default();
         }
-        if matches!(action, Action::Submit | Action::Step | Action::Back) {
+        if matches!(action, Action::Step | Action::Back) {
             self.navigation.chart_scroll = None;
         }
         // The `?` overlay stays open while the user navigates or steps a query. Esc closes it in `go_back`.

@@ -61,7 +61,8 @@ pub(super) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene, page: &Page) 
             None if scene.ui.is_replay() => {
                 writer.paragraph("A recording contains only the store of the selected node.");
             }
-            None => writer.paragraph("This node has stopped, so its store is not available."),
+            None if scene.is_stopped(peer) => writer.paragraph("This node has stopped, so its store is not available."),
+            None => writer.paragraph("Loading this node's store…"),
         },
         Page::Help { topic } => help::write(&mut writer, scene, topic.as_deref()),
         Page::Glossary(topic) => help::write_glossary(&mut writer, scene, *topic),

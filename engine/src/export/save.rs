@@ -37,7 +37,11 @@ impl Renderers<'_> {
         check_extension("export", path, EXPORT_FORMATS_HINT)?;
         let document = (self.document)(path, recent_events)?;
         let has_values = !has_extension(path, "csv") && !has_extension(path, "dot");
-        save("export", path, &document, if has_values { PRIVATE_FILE_MODE } else { DEFAULT_FILE_MODE })
+        let saved = save("export", path, &document, if has_values { PRIVATE_FILE_MODE } else { DEFAULT_FILE_MODE })?;
+        if has_values && !has_extension(path, "json") {
+            return Ok(format!("{saved} as JSON. To save what the screen shows, use `screen`"));
+        }
+        Ok(saved)
     }
 
     /// Runs `screen`, and returns its result.
@@ -64,4 +68,20 @@ fn save(command: &str, path: &Path, contents: &str, mode: u32) -> Result<String,
     files::replace(path, contents.as_bytes(), mode)
         .map_err(|error| format!("{command}: cannot write {}: {}", path.display(), plain_error_message(&error)))?;
     Ok(format!("{command}: saved {}", path.display()))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn export_names_its_format_unless_the_extension_does() {
+        let dir = tempfile::tempdir().expect("a temporary directory");
+        let renderers = Renderers { document: &|_, _| Ok("{}".to_owned()), screen: &|_| String::new() };
+        for (name, is_explained) in [("chart.txt", true), ("chart", true), ("chart.JSON", false), ("chart.csv", false)]
+        {
+            let result = renderers.save_document(&dir.path().join(name), None).expect("the file can be written");
+            assert_eq!(result.contains("as JSON") && result.contains("`screen`"), is_explained, "{result}");
+        }
+    }
 }

@@ -169,6 +169,9 @@ impl Ui {
         };
 
         let line = strip_decorations(&self.prompt.submit()).to_owned();
+        if !matches!(command, Command::Session(SessionCommand::Screen { .. })) {
+            self.navigation.chart_scroll = None;
+        }
         if !self.is_replay() && self.script.as_ref().is_some_and(|script| script.is_suggestion(&line, &command)) {
             return self.run_cue(line, command, CueTrigger::Typed, state, demo);
         }

@@ -36,22 +36,17 @@ const MAX_LINES_BELOW_PICTURE: u16 = 2;
 
 /// Draws the notices into `area`.
 ///
-/// The line about peers gets a row if the newest message can spare one, and otherwise the bottom border of `frame`.
-/// Without a frame, it gets a row if it is the newest.
+/// The line about peers leaves like any other. If it is the newest, but would cut a result, it stands on the bottom
+/// border of `frame`.
 pub(super) fn draw(canvas: &mut Canvas, area: Rect, frame: Option<Rect>, scene: &Scene) {
-    let is_newest = |turnover: &TurnoverLine| {
-        feedback(scene, area.width.into(), 1).is_empty()
-            && messages(scene).next().is_none_or(|newest| newest.at < turnover.at)
-    };
-    match (TurnoverLine::new(scene), frame) {
-        (Some(turnover), _) if has_spare_row(scene, area) => draw_messages(canvas, area, scene, Some(turnover)),
-        (Some(turnover), Some(frame)) => {
-            let line = turnover.to_line(scene, area.width.saturating_sub(2).into());
-            frame::replace_legend(canvas, frame, line.spans);
-            draw_messages(canvas, area, scene, None);
-        }
-        (turnover, _) => draw_messages(canvas, area, scene, turnover.filter(is_newest)),
+    let mut turnover = TurnoverLine::new(scene);
+    let is_newest = |turnover: &TurnoverLine| messages(scene).next().is_none_or(|newest| newest.at < turnover.at);
+    if let Some(frame) = frame
+        && let Some(newest) = turnover.take_if(|turnover| is_newest(turnover) && !has_spare_row(scene, area))
+    {
+        frame::replace_legend(canvas, frame, newest.to_line(scene, area.width.saturating_sub(2).into()).spans);
     }
+    draw_messages(canvas, area, scene, turnover);
 }
 
 /// Returns whether the feedback and the newest notice leave a row of `area` free.
@@ -69,7 +64,7 @@ fn draw_messages(canvas: &mut Canvas, area: Rect, scene: &Scene, mut turnover: O
         return;
     }
 
-    let mut lines = feedback(scene, width, height - usize::from(turnover.is_some()));
+    let mut lines = feedback(scene, width, height);
     let mut skipped = scene.ui.scroll_offset(ScrollArea::Notices);
     if skipped > 0 {
         let limit = messages(scene).count().saturating_sub(1);
@@ -77,22 +72,21 @@ fn draw_messages(canvas: &mut Canvas, area: Rect, scene: &Scene, mut turnover: O
         skipped = skipped.min(limit);
     }
     for summary in messages(scene).skip(skipped) {
-        if let Some(newer) = turnover.take_if(|turnover| turnover.at > summary.at) {
+        if let Some(newer) = turnover.take_if(|turnover| turnover.at > summary.at && lines.len() < height) {
             lines.insert(0, newer.to_line(scene, width));
         }
-        // The line about peers stays on top if newer messages would push it out.
-        let room = height - lines.len() - usize::from(turnover.is_some());
+        let room = height - lines.len();
         if room == 0 {
             break;
         }
         let notice = fit_notice(scene, &summary, width, room);
         if notice.is_cut {
-            let y = area.y + u16::from(turnover.is_some());
-            canvas.add_click_target(Rect { y, height: to_u16(room), ..area }, ClickTarget::CutNotice);
+            canvas.add_click_target(Rect { height: to_u16(room), ..area }, ClickTarget::CutNotice);
         }
         lines.splice(0..0, notice.lines);
     }
-    lines.splice(0..0, turnover.map(|oldest| oldest.to_line(scene, width)));
+    let oldest = turnover.filter(|_| lines.len() < height);
+    lines.splice(0..0, oldest.map(|oldest| oldest.to_line(scene, width)));
     lines.splice(0..0, vec![Line::default(); height.saturating_sub(lines.len())]);
     canvas.write_lines(area, lines);
 }

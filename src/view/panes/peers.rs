@@ -160,9 +160,13 @@ fn title(scene: &Scene) -> Vec<Part> {
     }
 
     let announced = peers.announced_count();
+    let is_mostly_hearsay = 2 * peers.only_mentioned_count() > peers.len();
     if announced != peers.len() {
-        let qualifier = if 2 * peers.only_mentioned_count() > peers.len() { " heard of" } else { "" };
+        let qualifier = if is_mostly_hearsay { " heard of" } else { "" };
         title.push(part(1, format!("{}{qualifier}", peers.len()), theme.quiet));
+    }
+    if is_mostly_hearsay {
+        title.push(part(2, format!("{} in table", state.buckets.entry_count()), theme.quiet));
     }
     if announced > 0 {
         // If the title is too long, drop the mDNS count before the count of silent peers, which matters more.

@@ -142,7 +142,7 @@ pub(crate) fn tour_caption(scene: &Scene, query: &Query) -> String {
             "They responded (●), and referred you to nodes that are closer to the key. Ask those next (▸)."
         }
         _ if has_progressed => "Those knew even closer nodes. Again, ask the closest that you have not asked yet (▸).",
-        _ => "Nobody named a node that beats the closest so far. To be sure, ask the other close ones too (▸).",
+        _ => "Nobody suggested a node that beats the closest so far. To be sure, ask the other close ones too (▸).",
     };
     caption.to_owned()
 }

@@ -246,7 +246,7 @@ impl<'a> Findings<'a> {
             Holding::OtherValue => Status::new(Mark::FormerHolder, "outdated"),
             Holding::Expired(_) => Status::new(Mark::FormerHolder, "expired"),
             Holding::Nothing if was_away => Status::former_holder(),
-            _ if is_announcement => Status::new(Mark::Sent, "sent"),
+            _ if is_announcement => Status::new(Mark::Sent, "was told"),
             Holding::Unchecked if self.changes.is_renewed && !was_away => Status::new(Mark::Responded, "unchecked"),
             Holding::Sent | Holding::Nothing | Holding::Unchecked => Status::former_holder(),
         })

@@ -303,7 +303,7 @@ impl<'a> Leaves<'a> {
             (Holding::Copy, _) if holders.is_unread && *has_earlier_value => &["newer value", "newer"],
             (Holding::Copy, _) => &["has it"],
             (Holding::OtherValue, _) => &["other value", "other"],
-            (Holding::Sent, _) => &["sent"],
+            (Holding::Sent, _) => &["was told", "told"],
             (Holding::Nothing, RecordKind::Provider) => &["no record", "none"],
             (Holding::Nothing, _) => &["no copy", "none"],
             (Holding::Expired(_), _) => &["expired"],

@@ -155,7 +155,7 @@ impl Mark {
             Self::Holder => ["has the value", "has it"],
             Self::ProviderHolder => ["points to a provider"; 2],
             Self::Provider => ["provides it"; 2],
-            Self::Sent => ["sent, not confirmed", "sent"],
+            Self::Sent => ["was told, not confirmed", "was told"],
             Self::CutOffHolder => ["has it, but cut off", "cut-off copy"],
             Self::OtherValue => ["has a different value", "other value"],
             Self::Missing => ["close, but no copy", "no copy"],

@@ -30,7 +30,7 @@ fn symbol(scene: &Scene, holders: &Holders, peer: &PeerId) -> (Span<'static>, &'
     match holders.get(peer) {
         Holding::Gone if is_refused => (Span::styled("×", theme.bad), "refused"),
         Holding::Copy => (Span::styled("■", theme.mark), "has it"),
-        Holding::Sent => (Span::styled("▣", theme.mark), "sent"),
+        Holding::Sent => (Span::styled("▣", theme.mark), "was told"),
         Holding::OtherValue => (Span::styled("≠", theme.bad), "different value"),
         Holding::Nothing | Holding::Expired(_) => (Span::styled("□", theme.active), "no copy"),
         Holding::Gone => (Span::styled("×", theme.bad), "gone"),

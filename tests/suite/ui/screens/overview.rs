@@ -6,6 +6,7 @@ pub(super) mod incoming;
 mod layout;
 pub(super) mod main_screen;
 pub(super) mod names;
+mod newcomer;
 mod panel;
 pub(super) mod panes;
 pub(super) mod small_network;

@@ -191,6 +191,9 @@ fn scrolled_rows_stay_until_the_next_command() {
     assert_shows(&scrolled, "↑ earlier");
     assert_eq!(rows(&pane(&redrawn(world.clone(), 120, 30), 120, 30)), rows(&scrolled));
 
+    let saved = world.clone().with_typed("screen chart.txt").after(Action::Submit);
+    assert_shows(&pane(&saved, 120, 30), "↓ later");
+
     let world = world.with_typed("get room");
     assert_shows(&pane(&world, 120, 30), "↓ later");
     assert_shows(&pane(&world.after(Action::Submit), 120, 30), "room to 10");
