@@ -68,8 +68,8 @@ fn choose_address(default_route: Option<IpAddr>, candidates: &[Candidate]) -> Op
     physical.map(|candidate| candidate.address.into()).or(default_route)
 }
 
-/// Proxies such as Clash give their adapter an address in 198.18.0.0/15, which is reserved for benchmarks. VirtualBox and
-/// QEMU give 10.0.2.15 to every machine behind their NAT.
+/// Proxies such as Clash give their adapter an address in 198.18.0.0/15, which is reserved for benchmarks. Virtual machines
+/// behind the usual NAT all have 10.0.2.15.
 fn is_same_everywhere(address: Ipv4Addr) -> bool {
     matches!(address.octets(), [198, 18 | 19, ..] | [10, 0, 2, 15])
 }

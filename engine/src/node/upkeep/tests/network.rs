@@ -321,7 +321,7 @@ impl Network {
                 }
             }
             Transmission::Response { response: Some(response), .. } => {
-                upkeep.on_response(peer, response, machine, self.now)
+                upkeep.on_response(peer, response, machine, self.now);
             }
             Transmission::Response { response: None, .. } => upkeep.on_request_failed(peer, machine, self.now),
             Transmission::LookedUp(job, result) => upkeep.on_looked_up(job, &result, machine, self.now),
