@@ -241,8 +241,6 @@ fn only_enter_starts_the_tour() {
     harness.start_query(1, Kind::Put);
     harness.finish_query(1);
     assert!(harness.ui.active_script().is_none(), "Enter no longer belongs to the tour");
-    let footer = crate::keymap::footer_hints(&harness.ui, &harness.state, &DemoNetwork::default());
-    assert_eq!(footer[0].key, "tour");
 
     harness.ui.play_script(Script::tour(&Key::new("other").position()));
     assert!(harness.ui.is_tour_offered());

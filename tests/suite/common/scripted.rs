@@ -97,7 +97,7 @@ impl ScriptedPeer {
         Self::spawn(Some(agent), None, respond).await
     }
 
-    async fn spawn(
+    pub(crate) async fn spawn(
         agent: Option<&str>,
         listen_address: Option<Multiaddr>,
         respond: impl Fn(u8, PeerId) -> ScriptedResponse + Send + Sync + 'static,

@@ -116,7 +116,8 @@ async fn request_takes_four_round_trips_with_a_dial_and_one_without() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn request_to_py_libp2p_waits_until_its_protocol_is_accepted() {
-    let server = ScriptedPeer::start_with_agent("py-libp2p/0.8.1", return_peers(&[])).await;
+    let loopback = "/ip4/127.0.0.1/tcp/0".parse().ok();
+    let server = ScriptedPeer::spawn(Some("py-libp2p/0.8.1"), loopback, return_peers(&[])).await;
     let proxy = Proxy::start(&server.address).await;
     let mut node = start_with_entry(server.peer, &proxy.address).await;
     proxy.count_turns(&mut node).await;

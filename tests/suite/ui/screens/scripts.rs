@@ -339,10 +339,14 @@ fn slide_directive_shows_caption_until_enter() {
 }
 
 #[test]
-fn tour_offers_enter_only_at_the_prompt() {
-    let world = tour().after(Action::Paste("closest tea".to_owned())).after(Action::Submit);
-    assert_shows(&world.screen(80, 24), "Enter tour");
-    assert_hides(&world.with_pane(Pane::Peers).screen(80, 24), "Enter tour");
+fn first_command_takes_enter_from_the_tour() {
+    assert_shows(&tour().screen(80, 24), "Enter tour");
+    let mut world = tour().after(Action::Paste("closest tea".to_owned())).after(Action::Submit);
+    world.press(KeyCode::Enter);
+    assert!(world.ui.active_script().is_none());
+
+    assert_shows(&world.clone().at_prompt().screen(80, 24), "tour starts the tour");
+    assert_hides(&world.with_pane(Pane::Peers).screen(80, 24), "the tour");
 }
 
 #[test]

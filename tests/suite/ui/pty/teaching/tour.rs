@@ -29,7 +29,7 @@ const CAPTIONS: [&str; 10] = [
 ];
 pub(super) const FIRST_CAPTION: &str = "yet you can find any value";
 const LAST_CAPTION: &str = "That was the tour";
-const OFFER_NOTICE: &str = "Enter tour";
+const OFFER_NOTICE: &str = "tour starts the tour";
 const PAUSED_NOTICE: &str = "Tour paused.";
 const MAX_PRESSES: usize = 25;
 
@@ -175,7 +175,7 @@ fn conclusion_says_why_put_stores_several_copies() {
 fn own_command_pauses_tour_and_enter_continues_it() {
     let log = play_tour(start_tour("60", "7"), |session, number| {
         pause_tour(session, &format!("other{number}"));
-        session.type_keys(key::ENTER);
+        session.type_line(if number == 1 { "tour" } else { "" });
         session.wait_for_wrapped(CAPTIONS[number - 1]);
         session.assert_hides(PAUSED_NOTICE);
     });
@@ -344,7 +344,7 @@ fn counts_of_neighboring_piles_do_not_touch() {
     let session = Terminal::start_with_size(pty_size(30, 120), KADSCOPE_BIN, &["demo"], &[]);
     session.wait_for("You know only 25");
     session.wait_for("94 nodes");
-    session.wait_for(OFFER_NOTICE);
+    session.wait_for("Enter tour");
     for digit in 1..=9 {
         session.assert_hides(&format!("nodes {digit}"));
     }

@@ -83,7 +83,7 @@ fn line_about_peers_stands_among_the_results_in_time_order() {
         assert_eq!(screen.rfind(LOSS) < screen.rfind("pong"), crash_at < result_at, "{screen}");
         for (width, height) in SIZES {
             let screen = world.clone().with_pane(Pane::Requests).screen(width, height);
-            assert_shows(&screen, LOSS);
+            assert!(screen.contains(LOSS) || crash_at < result_at, "only an older line may leave:\n{screen}");
             assert_shows(&screen, "pong");
         }
     }

@@ -87,7 +87,7 @@ fn caption_names_help_and_quit_only_in_place_of_the_footer() {
 fn offered_tour_takes_no_row_after_a_command() {
     let world = tour().with_typed("get a").after(Action::Submit);
     assert_eq!(draw(&world).pane_area(Pane::Peers).y, 1);
-    assert_shows(&draw(&world).text(), "Enter tour");
+    assert_shows(&draw(&world).text(), "tour starts the tour");
 }
 
 #[test]
