@@ -4,6 +4,7 @@ mod event_loop;
 mod pty;
 mod random_events;
 mod screens;
+mod truth;
 
 use proptest::{prelude::ProptestConfig, test_runner::RngSeed};
 

@@ -9,24 +9,23 @@ mod overview;
 mod pages;
 mod replays;
 mod scripts;
-mod truth;
 mod world;
 
-use std::{
+pub(super) use std::{
     collections::{BTreeMap, BTreeSet},
     panic::catch_unwind,
     sync::{Arc, LazyLock},
     time::Duration,
 };
 
-use kadscope::{
+pub(super) use kadscope::{
     ui::{
         ClickTarget, Focus, LookupView, Page, Pane, Row, Script, Topic, Ui, UiOptions, View,
         action::{Action, AppAction},
     },
     view::{self, Charset, Theme, Themes, scene::Scene},
 };
-use kadscope_engine::{
+pub(super) use kadscope_engine::{
     command::ScreenFormat,
     dht::{
         Bucket, Cause, Change, Direction, Entry, Failure, Key, Kind, Multiaddr, NodeEvent, Outcome, PeerId, Phase,
@@ -36,7 +35,7 @@ use kadscope_engine::{
     replay::PlaybackState,
     state::{DemoNetwork, State, demo::LifecycleState},
 };
-use ratatui::{
+pub(super) use ratatui::{
     Terminal,
     backend::TestBackend,
     buffer::{Buffer, Cell},
@@ -47,20 +46,22 @@ use ratatui::{
 use diagrams::{chart, ids, lookups, maps, networks, simulation};
 use overview::{incoming, main_screen, names, panes, small_network};
 use pages::{crawl, details, records};
-use panes::{busy, demo_network, lonely};
-use world::{ASKED, Frame, World, answered, assert_hides, assert_shows, id, line_with, multiaddr, timestamp};
+pub(super) use panes::{busy, demo_network, lan, lonely};
+pub(super) use world::{
+    ASKED, Frame, World, answered, assert_hides, assert_shows, id, line_with, multiaddr, timestamp,
+};
 
 /// The width and height of a window.
-type Size = (u16, u16);
-type NamedWorld = (&'static str, World);
+pub(super) type Size = (u16, u16);
+pub(super) type NamedWorld = (&'static str, World);
 
 /// Common window sizes that show all panes.
-const WINDOW_SIZES: [Size; 5] = [(80, 24), (100, 30), (120, 40), (160, 48), (250, 70)];
+pub(super) const WINDOW_SIZES: [Size; 5] = [(80, 24), (100, 30), (120, 40), (160, 48), (250, 70)];
 
-const TEXT_CAPTURE: ScreenFormat = ScreenFormat::Text { diagram_only: false };
+pub(super) const TEXT_CAPTURE: ScreenFormat = ScreenFormat::Text { diagram_only: false };
 
 /// The screens that test the layout, each with the second size at which it has a snapshot.
-const SECOND_SIZES: &[(&str, Size)] = &[
+pub(super) const SECOND_SIZES: &[(&str, Size)] = &[
     ("tour-start", (147, 15)),
     ("main-done", (147, 15)),
     ("lan", (147, 15)),

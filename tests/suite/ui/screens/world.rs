@@ -27,31 +27,31 @@ static PEER_IDS: LazyLock<Vec<PeerId>> = LazyLock::new(|| (0..320).map(crate::co
 
 /// Everything that a screen is drawn from.
 #[derive(Clone)]
-pub(super) struct World {
-    pub(super) state: State,
-    pub(super) demo: DemoNetwork,
-    pub(super) ui: Ui,
-    pub(super) now: Timestamp,
+pub(in crate::ui) struct World {
+    pub(in crate::ui) state: State,
+    pub(in crate::ui) demo: DemoNetwork,
+    pub(in crate::ui) ui: Ui,
+    pub(in crate::ui) now: Timestamp,
     /// All events so far, from which a recording can be written.
-    pub(super) events: Vec<(Timestamp, Event)>,
+    pub(in crate::ui) events: Vec<(Timestamp, Event)>,
     /// The command that the UI has run last, until it is told the command's ID.
-    pub(super) unreported: Option<Command>,
+    pub(in crate::ui) unreported: Option<Command>,
 }
 
-pub(super) struct Frame {
-    pub(super) buffer: Buffer,
+pub(in crate::ui) struct Frame {
+    pub(in crate::ui) buffer: Buffer,
     /// The position of the cursor, unless it is hidden.
-    pub(super) cursor: Option<ScreenPosition>,
-    pub(super) drawn: FrameInfo,
+    pub(in crate::ui) cursor: Option<ScreenPosition>,
+    pub(in crate::ui) drawn: FrameInfo,
 }
 
 impl World {
     /// Creates the world of a node that is not part of a demo network.
-    pub(super) fn real(mdns: bool) -> Self {
+    pub(in crate::ui) fn real(mdns: bool) -> Self {
         Self::new(SessionInfo { mdns, ..SessionInfo::new(id(0)) })
     }
 
-    pub(super) fn new(session: SessionInfo) -> Self {
+    pub(in crate::ui) fn new(session: SessionInfo) -> Self {
         Self {
             events: vec![(timestamp(0.0), Event::Node(NodeEvent::Session(session.clone())))],
             state: State::new(session),
@@ -62,7 +62,7 @@ impl World {
         }
     }
 
-    pub(super) fn apply(&mut self, seconds: f64, event: impl Into<Event>) {
+    pub(in crate::ui) fn apply(&mut self, seconds: f64, event: impl Into<Event>) {
         let event = event.into();
         self.state.apply(&event, timestamp(seconds));
         self.mirror_in_demo(&event);
@@ -88,7 +88,14 @@ impl World {
 
     /// Lets a peer join through mDNS, with the events of a real node in their order. A server enters the routing table
     /// before it is reported as identified. The reports of the whole table and of mDNS would follow within a second.
-    pub(super) fn join(&mut self, seconds: f64, peer: PeerId, address: Multiaddr, agent: &str, protocols: &[&str]) {
+    pub(in crate::ui) fn join(
+        &mut self,
+        seconds: f64,
+        peer: PeerId,
+        address: Multiaddr,
+        agent: &str,
+        protocols: &[&str],
+    ) {
         self.apply(seconds, NodeEvent::PeerDiscovered { peer, via: Via::Mdns, addresses: vec![address.clone()] });
         let address = address.with_p2p(peer).expect("the address has no peer ID");
         self.apply(seconds, NodeEvent::Connected { peer, direction: Direction::Out, address });
@@ -110,13 +117,13 @@ impl World {
     }
 
     /// Closes a peer's connection without a goodbye, and fails the dial that follows.
-    pub(super) fn crash(&mut self, seconds: f64, peer: PeerId) {
+    pub(in crate::ui) fn crash(&mut self, seconds: f64, peer: PeerId) {
         self.apply(seconds, NodeEvent::Disconnected { peer, failure: Failure::ClosedThere });
         self.apply(seconds, NodeEvent::DialFailed { peer, failure: Failure::Refused });
     }
 
     /// Starts a typed query, whose lookup begins with peers 1 to 3.
-    pub(super) fn start_query(&mut self, seconds: f64, number: u64, kind: Kind, key: &str) {
+    pub(in crate::ui) fn start_query(&mut self, seconds: f64, number: u64, kind: Kind, key: &str) {
         let started = query_started(QueryId(number), kind, Key::new(key), (1..=3).map(id).collect());
         self.apply(seconds, Event::Command { command_id: CommandId(number), line: format!("{} {key}", kind.word()) });
         self.apply(seconds, started);
@@ -124,38 +131,45 @@ impl World {
     }
 
     /// Tells the UI the ID of the command that has started a query.
-    pub(super) fn report_query(&mut self, number: u64, key: Key) {
+    pub(in crate::ui) fn report_query(&mut self, number: u64, key: Key) {
         let command = self.unreported.take().unwrap_or(Command::Node(NodeCommand::Closest { key }));
         self.perform(AppAction::ReportCommand(Box::new(command), CommandId(number)));
     }
 
     /// Reports one phase of a request that a query sends.
-    pub(super) fn send(&mut self, seconds: f64, number: u64, kind: RpcKind, peer: PeerId, phase: Phase) {
+    pub(in crate::ui) fn send(&mut self, seconds: f64, number: u64, kind: RpcKind, peer: PeerId, phase: Phase) {
         let query = Some(QueryId(number));
         let rpc = outbound_rpc(query, kind, peer, phase);
         self.apply(seconds, NodeEvent::Rpc(rpc));
     }
 
-    pub(super) fn receive(&mut self, seconds: f64, kind: RpcKind, peer: PeerId, key: Key, reply: Option<Reply>) {
+    pub(in crate::ui) fn receive(&mut self, seconds: f64, kind: RpcKind, peer: PeerId, key: Key, reply: Option<Reply>) {
         self.apply(seconds, NodeEvent::Rpc(Rpc { reply, ..inbound_rpc(kind, peer, key) }));
     }
 
     /// Reports what the store has done with a value that a peer has put.
-    pub(super) fn report_arrival(&mut self, seconds: f64, from: PeerId, key: &str, value: &str, outcome: StoreOutcome) {
+    pub(in crate::ui) fn report_arrival(
+        &mut self,
+        seconds: f64,
+        from: PeerId,
+        key: &str,
+        value: &str,
+        outcome: StoreOutcome,
+    ) {
         let digest = Digest::new(value.as_bytes());
         let preview = Some(value.to_owned());
         let arrival = Arrival { key: Key::new(key), from, delivery: Delivery::Put, digest, preview, outcome };
         self.apply(seconds, Event::ValueReceived(arrival.into()));
     }
 
-    pub(super) fn finish_query(&mut self, seconds: f64, number: u64, answered: u32, failed: u32) {
+    pub(in crate::ui) fn finish_query(&mut self, seconds: f64, number: u64, answered: u32, failed: u32) {
         let query = QueryId(number);
         let asked = answered + failed;
         self.apply(seconds, NodeEvent::QueryFinished { query, asked, answered, failed, outcome: Outcome::default() });
     }
 
     /// Reports a routing table with these peers. A bucket that gets more than k of them has a pending peer.
-    pub(super) fn fill_routing_table(&mut self, seconds: f64, entries: impl IntoIterator<Item = Entry>) {
+    pub(in crate::ui) fn fill_routing_table(&mut self, seconds: f64, entries: impl IntoIterator<Item = Entry>) {
         let mut buckets = BTreeMap::new();
         for entry in entries {
             let cpl = self.cpl(&entry.peer);
@@ -170,7 +184,7 @@ impl World {
     }
 
     /// Adds running nodes with the same IDs in every run, until the demo network has `total` nodes.
-    pub(super) fn grow_demo_network(&mut self, total: usize) {
+    pub(in crate::ui) fn grow_demo_network(&mut self, total: usize) {
         for index in self.demo.nodes.len()..total {
             // An identity multihash with 8 bytes is much cheaper than a key.
             let multihash = [[0, 8].as_slice(), &(index as u64).to_be_bytes()].concat();
@@ -180,16 +194,16 @@ impl World {
     }
 
     /// Returns the number of leading bits that a peer shares with this node.
-    pub(super) fn cpl(&self, peer: &PeerId) -> u16 {
+    pub(in crate::ui) fn cpl(&self, peer: &PeerId) -> u16 {
         self.state.position.common_prefix(&Position::from_peer(peer))
     }
 
-    pub(super) fn name(&self, peer: &PeerId) -> String {
+    pub(in crate::ui) fn name(&self, peer: &PeerId) -> String {
         self.demo.name(peer).unwrap_or_else(|| short_id(peer))
     }
 
     /// Returns the world after an action.
-    pub(super) fn after(mut self, action: impl Into<Action>) -> Self {
+    pub(in crate::ui) fn after(mut self, action: impl Into<Action>) -> Self {
         self.perform(action);
         self
     }
@@ -209,7 +223,7 @@ impl World {
     }
 
     /// Replaces the UI with a new one.
-    pub(super) fn with_options(self, options: UiOptions) -> Self {
+    pub(in crate::ui) fn with_options(self, options: UiOptions) -> Self {
         Self { ui: Ui::new(options), ..self }
     }
 
@@ -217,7 +231,7 @@ impl World {
         self.after_repeating(&Action::Back, |world| world.ui.top_page().is_none())
     }
 
-    pub(super) fn with_focus(self, focus: Focus) -> Self {
+    pub(in crate::ui) fn with_focus(self, focus: Focus) -> Self {
         let has_page = self.ui.top_page().is_some();
         let pane = self.ui.pane();
         self.after(match focus {
@@ -231,27 +245,27 @@ impl World {
     }
 
     /// Closes all pages, and focuses the command line.
-    pub(super) fn at_prompt(self) -> Self {
+    pub(in crate::ui) fn at_prompt(self) -> Self {
         self.without_pages().with_focus(Focus::Prompt)
     }
 
     /// Closes all pages, and focuses a pane.
-    pub(super) fn with_pane(self, pane: Pane) -> Self {
+    pub(in crate::ui) fn with_pane(self, pane: Pane) -> Self {
         self.without_pages().after(Action::Click(ClickTarget::Pane(pane)))
     }
 
-    pub(super) fn with_zoomed(self, pane: Pane) -> Self {
+    pub(in crate::ui) fn with_zoomed(self, pane: Pane) -> Self {
         self.with_pane(pane).after_repeating(&Action::ToggleZoom, |world| world.ui.is_zoomed())
     }
 
     /// Closes all pages, and selects a row of a pane. Selecting a peer in the routing table opens its bucket.
-    pub(super) fn with_selection(self, pane: Pane, row: Row) -> Self {
+    pub(in crate::ui) fn with_selection(self, pane: Pane, row: Row) -> Self {
         // A click from the prompt never opens the row, even if it is already selected.
         self.at_prompt().after(Action::Click(ClickTarget::Row(pane, row, None)))
     }
 
     /// Drops the selection of the focused pane, by moving it while a filter hides every row.
-    pub(super) fn without_selection(self) -> Self {
+    pub(in crate::ui) fn without_selection(self) -> Self {
         self.after(Action::Filter)
             .after(Action::Paste("no such row".to_owned()))
             .after(Action::Move(1))
@@ -259,56 +273,56 @@ impl World {
     }
 
     /// Replaces all open pages with one.
-    pub(super) fn with_page(self, page: Page) -> Self {
+    pub(in crate::ui) fn with_page(self, page: Page) -> Self {
         self.without_pages().after(AppAction::OpenPage(page))
     }
 
     /// Selects a row of the top page.
-    pub(super) fn with_page_selection(self, row: Row) -> Self {
+    pub(in crate::ui) fn with_page_selection(self, row: Row) -> Self {
         let world = self.with_focus(Focus::Prompt).after(Action::Click(ClickTarget::PageRow(row, None)));
         assert_eq!(world.ui.selected_page_row(), Some(row));
         world
     }
 
     /// Types a filter, and returns to the previous focus.
-    pub(super) fn with_filter(self, filter: &str) -> Self {
+    pub(in crate::ui) fn with_filter(self, filter: &str) -> Self {
         let focus = self.ui.focus();
         self.after(Action::Filter).after(Action::Paste(filter.to_owned())).with_focus(focus)
     }
 
     /// Types into the command line, and returns to the previous focus.
-    pub(super) fn with_typed(self, text: &str) -> Self {
+    pub(in crate::ui) fn with_typed(self, text: &str) -> Self {
         let focus = self.ui.focus();
         self.after(Action::Paste(text.to_owned())).with_focus(focus)
     }
 
-    pub(super) fn with_lookup_view(self, view: LookupView) -> Self {
+    pub(in crate::ui) fn with_lookup_view(self, view: LookupView) -> Self {
         self.after_repeating(&Action::NextView, |world| world.ui.lookup_view() == view)
     }
 
     /// Focuses the Nodes pane, and switches it to a view.
-    pub(super) fn with_nodes_view(self, view: NodesView) -> Self {
+    pub(in crate::ui) fn with_nodes_view(self, view: NodesView) -> Self {
         self.with_pane(Pane::Nodes).after_repeating(&Action::NextView, |world| world.ui.nodes_view() == view)
     }
 
     /// Focuses the Nodes pane, and sorts it by a column in that column's default direction.
-    pub(super) fn with_nodes_sorted_by(self, column: NodeColumn) -> Self {
+    pub(in crate::ui) fn with_nodes_sorted_by(self, column: NodeColumn) -> Self {
         let sort = Sort { column, is_reversed: false };
         let is_sorted = |world: &Self| NodeList::new(&world.ui, &world.state, &world.demo).sort == sort;
         self.with_pane(Pane::Nodes).after_repeating(&Action::SortByNextColumn, is_sorted)
     }
 
-    pub(super) fn with_script(self, lines: &[&str]) -> Self {
+    pub(in crate::ui) fn with_script(self, lines: &[&str]) -> Self {
         self.after(AppAction::PlayScript(Box::new(kadscope::script::Outline::parse(lines))))
     }
 
     /// Shows the world as a recording. The default playback state has stopped.
-    pub(super) fn in_replay(self) -> Self {
+    pub(in crate::ui) fn in_replay(self) -> Self {
         self.after(AppAction::SetSource(Source::Recording(PlaybackState::default())))
     }
 
     /// Performs an action, and returns its last effect other than saving the history.
-    pub(super) fn perform(&mut self, action: impl Into<Action>) -> Option<Effect> {
+    pub(in crate::ui) fn perform(&mut self, action: impl Into<Action>) -> Option<Effect> {
         let effects = self.ui.update(action.into(), &self.state, &self.demo, self.now);
         let effect = effects.into_iter().rfind(|effect| !matches!(effect, Effect::SaveToHistory(_)));
         if let Some(Effect::Run { command, .. }) = &effect {
@@ -317,17 +331,17 @@ impl World {
         effect
     }
 
-    pub(super) fn press(&mut self, key: KeyCode) -> Option<Effect> {
+    pub(in crate::ui) fn press(&mut self, key: KeyCode) -> Option<Effect> {
         let action =
             keymap::action_for_event(&TerminalEvent::Key(key.into()), &self.ui, None).expect("the key should be bound");
         self.perform(action)
     }
 
-    pub(super) fn scene<'a>(&'a self, theme: &'a Theme) -> Scene<'a> {
+    pub(in crate::ui) fn scene<'a>(&'a self, theme: &'a Theme) -> Scene<'a> {
         Scene::new(&self.state, &self.demo, &self.ui, theme, self.now)
     }
 
-    pub(super) fn draw(&self, width: u16, height: u16, theme: &Theme) -> Frame {
+    pub(in crate::ui) fn draw(&self, width: u16, height: u16, theme: &Theme) -> Frame {
         let mut terminal = Terminal::new(TestBackend::new(width, height)).expect("a test backend does not fail");
         let mut drawn = FrameInfo::default();
         terminal.draw(|frame| drawn = view::draw(frame, &self.scene(theme))).expect("a test backend does not fail");
@@ -337,22 +351,22 @@ impl World {
         Frame { buffer: backend.buffer().clone(), cursor, drawn }
     }
 
-    pub(super) fn drawn(&self, width: u16, height: u16) -> FrameInfo {
+    pub(in crate::ui) fn drawn(&self, width: u16, height: u16) -> FrameInfo {
         self.draw(width, height, &Theme::color()).drawn
     }
 
     /// Returns the screen as lines of text.
-    pub(super) fn screen(&self, width: u16, height: u16) -> String {
+    pub(in crate::ui) fn screen(&self, width: u16, height: u16) -> String {
         self.draw(width, height, &Theme::color()).text()
     }
 }
 
 impl Frame {
-    pub(super) fn text(&self) -> String {
+    pub(in crate::ui) fn text(&self) -> String {
         self.text_in(self.buffer.area)
     }
 
-    pub(super) fn text_in(&self, area: Rect) -> String {
+    pub(in crate::ui) fn text_in(&self, area: Rect) -> String {
         let mut lines = Vec::new();
         for y in area.top()..area.bottom() {
             let mut line = String::new();
@@ -369,18 +383,18 @@ impl Frame {
     }
 
     /// Returns the area of a pane, including its borders.
-    pub(super) fn pane_area(&self, pane: Pane) -> Rect {
+    pub(in crate::ui) fn pane_area(&self, pane: Pane) -> Rect {
         // A tab has the same click target as its pane.
         let targets = self.drawn.click_targets.iter().filter(|(_, target)| *target == ClickTarget::Pane(pane));
         targets.map(|(area, _)| *area).find(|area| area.height > 1).expect("the pane should be on the screen")
     }
 
-    pub(super) fn pane_text(&self, pane: Pane) -> String {
+    pub(in crate::ui) fn pane_text(&self, pane: Pane) -> String {
         self.text_in(self.pane_area(pane))
     }
 
     /// Returns every position at which a text starts. The text must not contain wide characters.
-    pub(super) fn find_all(&self, text: &str) -> Vec<ScreenPosition> {
+    pub(in crate::ui) fn find_all(&self, text: &str) -> Vec<ScreenPosition> {
         let symbols: Vec<String> = text.chars().map(String::from).collect();
         let windows = self.buffer.content.windows(symbols.len()).enumerate();
         let matches = windows.filter(|(_, cells)| cells.iter().map(Cell::symbol).eq(&symbols));
@@ -389,7 +403,7 @@ impl Frame {
 
     /// Returns the mark of the leaf with this name on the map.
     #[track_caller]
-    pub(super) fn leaf_mark(&self, name: &str) -> &str {
+    pub(in crate::ui) fn leaf_mark(&self, name: &str) -> &str {
         let to_stem =
             |at: ScreenPosition| (at.x + u16::try_from(name.len().div_ceil(2)).expect("a name is short"), at.y);
         let stems = self.find_all(&format!(" {name} ")).into_iter().map(to_stem).filter(|(_, y)| *y >= 2);
@@ -401,38 +415,38 @@ impl Frame {
 }
 
 /// The phase of a request that was sent over an existing connection.
-pub(super) const ASKED: Phase = Phase::Asked { after_dial: false };
+pub(in crate::ui) const ASKED: Phase = Phase::Asked { after_dial: false };
 
-pub(super) fn answered(closer: Vec<PeerId>) -> Phase {
+pub(in crate::ui) fn answered(closer: Vec<PeerId>) -> Phase {
     Phase::Answered { closer, unroutable: 0 }
 }
 
 /// Returns the peer ID of a numbered node. Node 0 is the one whose screen is drawn.
-pub(super) fn id(number: u16) -> PeerId {
+pub(in crate::ui) fn id(number: u16) -> PeerId {
     PEER_IDS[usize::from(number)]
 }
 
-pub(super) fn timestamp(seconds: f64) -> Timestamp {
+pub(in crate::ui) fn timestamp(seconds: f64) -> Timestamp {
     Timestamp::from(Duration::from_secs_f64(seconds))
 }
 
-pub(super) fn multiaddr(text: &str) -> Multiaddr {
+pub(in crate::ui) fn multiaddr(text: &str) -> Multiaddr {
     text.parse().expect("the multiaddr should be valid")
 }
 
 #[track_caller]
-pub(super) fn assert_shows(screen: &str, text: &str) {
+pub(in crate::ui) fn assert_shows(screen: &str, text: &str) {
     assert!(screen.contains(text), "{text:?} is missing from\n{screen}");
 }
 
 #[track_caller]
-pub(super) fn assert_hides(screen: &str, text: &str) {
+pub(in crate::ui) fn assert_hides(screen: &str, text: &str) {
     assert!(!screen.contains(text), "{text:?} should not be in\n{screen}");
 }
 
 /// Returns the first line that contains a text.
 #[track_caller]
-pub(super) fn line_with<'a>(screen: &'a str, text: &str) -> &'a str {
+pub(in crate::ui) fn line_with<'a>(screen: &'a str, text: &str) -> &'a str {
     assert_shows(screen, text);
     screen.lines().find(|line| line.contains(text)).unwrap_or_default()
 }

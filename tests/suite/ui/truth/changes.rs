@@ -3,7 +3,7 @@
 use kadscope_engine::{command::ModeChoice, state::Peer};
 
 use super::{
-    super::*,
+    super::screens::*,
     begin,
     checks::{draw, marked_leaves, typed_queries},
     evidence::{query_view, record_view},

@@ -24,7 +24,7 @@ use kadscope_engine::{
 use serde_json::Value;
 
 use super::{
-    super::*,
+    super::screens::*,
     leaves, log,
     network::{Member, Network, RETRY_INTERVAL, Truth},
     rows,

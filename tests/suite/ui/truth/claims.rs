@@ -7,7 +7,7 @@ use kadscope_engine::{
 };
 
 use super::{
-    super::*,
+    super::screens::*,
     checks::{draw, marked_leaves, marked_rows, table, typed_queries, with_query},
     network::{Network, Outcome, SHORT_TTL, Truth},
 };

@@ -3,7 +3,7 @@
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use super::{
-    super::*,
+    super::screens::*,
     begin,
     checks::{draw, typed_queries, with_query},
     network::{Network, Setup},

@@ -2,7 +2,7 @@
 
 use kadscope_engine::state::{Peer, Query};
 
-use super::{super::*, checks::draw, peers::world_of};
+use super::{super::screens::*, checks::draw, peers::world_of};
 use crate::common::NodeHarness;
 
 const TREE_TITLE: &str = "├ all 200 nodes, by hash";

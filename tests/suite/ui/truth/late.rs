@@ -10,7 +10,7 @@ use kadscope_engine::{
 };
 
 use super::{
-    super::*,
+    super::screens::*,
     checks::{Comparison, compare, list},
     network::{Member, Network, RETRY_INTERVAL},
 };

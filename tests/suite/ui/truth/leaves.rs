@@ -4,7 +4,7 @@ use kadscope::view::QueriesFigure;
 use kadscope_engine::dht::Digest;
 
 use super::{
-    super::*,
+    super::screens::*,
     checks::{self, Comparison, diagram_name},
     network::Truth,
 };

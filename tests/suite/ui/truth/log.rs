@@ -14,7 +14,7 @@ use kadscope_engine::{
 };
 
 use super::{
-    super::*,
+    super::screens::*,
     begin,
     checks::{self, Comparison},
     network::{Network, Setup, Truth},

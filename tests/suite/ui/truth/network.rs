@@ -31,7 +31,7 @@ use serde_json::Value;
 use tempfile::TempDir;
 use tokio::{sync::oneshot, time::sleep};
 
-use super::{super::World, checks};
+use super::{super::screens::World, checks};
 use crate::common::{
     default_node_config, print_captured, temp_dir,
     wait::{Deadline, wait_until_async, within_deadline},

@@ -2,7 +2,7 @@
 
 use kadscope_engine::{format::format_short_duration, state::Query};
 
-use super::{super::*, checks::typed_queries, peers::world_of};
+use super::{super::screens::*, checks::typed_queries, peers::world_of};
 use crate::common::NodeHarness;
 
 #[tokio::test]

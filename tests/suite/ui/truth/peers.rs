@@ -12,7 +12,7 @@ use kadscope_engine::{
 };
 
 use super::{
-    super::*,
+    super::screens::*,
     checks::{draw, list, marked_leaves, typed_queries, with_query},
 };
 use crate::common::{

@@ -7,7 +7,7 @@ use kadscope_engine::{
 use ratatui::style::Modifier;
 
 use super::{
-    super::*,
+    super::screens::*,
     first_steps::unwrapped,
     network::{Network, Setup},
 };
@@ -151,7 +151,7 @@ async fn failed_query_keeps_its_lookup() {
 
 #[test]
 fn peer_that_is_back_has_not_joined_later() {
-    let mut world = panes::lan(1..=2);
+    let mut world = lan(1..=2);
     world.apply(81.0, NodeEvent::Disconnected { peer: id(2), failure: Failure::TimedOut });
     world.apply(81.0, NodeEvent::DialFailed { peer: id(2), failure: Failure::TimedOut });
     world.apply(82.0, NodeEvent::RecordStored(StoredRecord::new(Key::new("foo"), 3).into()));

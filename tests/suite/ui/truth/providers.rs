@@ -2,7 +2,7 @@
 
 use kadscope_engine::state::Peer;
 
-use super::{super::*, checks::draw, peers::world_of};
+use super::{super::screens::*, checks::draw, peers::world_of};
 use crate::common::NodeHarness;
 
 const CID: &str = "bafkreifzjut3te2nhyekklss27nh3k72ysco7y32koao5eei66wof36n5e";

@@ -3,7 +3,7 @@
 use kadscope_engine::state::Query;
 
 use super::{
-    super::*,
+    super::screens::*,
     checks::{Comparison, Peers, diagram_name, draw, other_nodes, typed_queries, with_query},
     network::Truth,
 };

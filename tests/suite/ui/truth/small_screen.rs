@@ -1,6 +1,6 @@
 //! The main screen of one to four real nodes.
 
-use super::{super::*, peers::world_of};
+use super::{super::screens::*, peers::world_of};
 use crate::common::NodeHarness;
 
 fn main_screen(node: &NodeHarness) -> Frame {

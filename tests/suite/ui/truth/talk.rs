@@ -6,7 +6,7 @@ use kadscope_engine::{
 };
 
 use super::{
-    super::*,
+    super::screens::*,
     begin,
     checks::{draw, list},
     first_steps::unwrapped,
