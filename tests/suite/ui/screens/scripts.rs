@@ -342,7 +342,7 @@ fn slide_directive_shows_caption_until_enter() {
 fn first_command_takes_enter_from_the_tour() {
     assert_shows(&tour().screen(80, 24), "Enter tour");
     let mut world = tour().after(Action::Paste("closest tea".to_owned())).after(Action::Submit);
-    world.press(KeyCode::Enter);
+    world.press(crossterm::event::KeyCode::Enter);
     assert!(world.ui.active_script().is_none());
 
     assert_shows(&world.clone().at_prompt().screen(80, 24), "tour starts the tour");
