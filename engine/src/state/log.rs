@@ -85,6 +85,10 @@ pub struct Log {
     /// The entries other than `received`, oldest first. Clones of the state share them.
     entries: VecDeque<Arc<Entry>>,
     received: VecDeque<Arc<Entry>>,
+    /// The senders and keys of the latest `PUT_VALUE` requests.
+    put_fingerprints: VecDeque<u64>,
+    /// The queries that are no longer listed, but still have entries.
+    dropped_queries: Vec<QueryRef>,
     entry_count: u64,
     /// The keys that have changed hands since the last handover was logged.
     handed_keys: Vec<Key>,
@@ -107,6 +111,8 @@ impl Log {
         Self {
             entries: VecDeque::new(),
             received: VecDeque::new(),
+            put_fingerprints: VecDeque::new(),
+            dropped_queries: Vec::new(),
             entry_count: 0,
             handed_keys: Vec::new(),
             node,

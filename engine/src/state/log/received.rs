@@ -2,13 +2,15 @@
 //!
 //! A `PUT_VALUE` and the store's report arrive in either order. The first adds the entry, and the second completes it.
 
-use std::sync::Arc;
+use std::{hash::BuildHasher as _, sync::Arc};
+
+use foldhash::fast::FixedState;
 
 use super::{EntryKind, Log, recent};
 use crate::{
     dht::{Digest, Key, PeerId, Reply, RpcKind, Timestamp},
     event::StoreOutcome,
-    state::{State, previews::Preview, requests::ReceivedRequest},
+    state::{State, previews::Preview, push_bounded, requests::ReceivedRequest},
 };
 
 /// Of a longer run of requests from one peer, the earlier ones are only counted, so that they push out no other
@@ -157,9 +159,10 @@ impl Log {
     }
 
     /// Returns the values that a peer has just sent under a key with their indices, newest first. This runs for every
-    /// `PUT_VALUE`, so it searches only the last [`MAX_RUN`] entries.
+    /// `PUT_VALUE`, so it searches only the last [`MAX_RUN`] entries, and only if their fingerprints have a match.
     fn recent_puts(&self, from: PeerId, key: &Key, now: Timestamp) -> impl Iterator<Item = (usize, &Received)> {
-        recent(&self.received, now).take(MAX_RUN).filter_map(move |(index, entry)| {
+        let depth = if self.put_fingerprints.contains(&fingerprint(from, key)) { MAX_RUN } else { 0 };
+        recent(&self.received, now).take(depth).filter_map(move |(index, entry)| {
             let EntryKind::Received(put) = &entry.kind else { return None };
             let is_same_key = put.key.as_ref().is_some_and(|other| other.bytes() == key.bytes());
             (put.kind == RpcKind::PutValue && is_same_key && put.from == from).then_some((index, put))
@@ -167,6 +170,9 @@ impl Log {
     }
 
     fn push_received(&mut self, received: Received, at: Timestamp) {
+        if let (RpcKind::PutValue, Some(key)) = (received.kind, &received.key) {
+            push_bounded(&mut self.put_fingerprints, fingerprint(received.from, key), MAX_RUN);
+        }
         self.push(at, EntryKind::Received(received));
         self.shorten_run();
     }
@@ -201,6 +207,10 @@ impl Log {
             }
         }
     }
+}
+
+fn fingerprint(sender: PeerId, key: &Key) -> u64 {
+    FixedState::default().hash_one((sender, key.bytes()))
 }
 
 impl State {

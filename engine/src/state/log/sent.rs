@@ -1,10 +1,15 @@
 //! Logs this node's queries and their requests. A routine query is logged only if it fails, and without its requests.
 
+use std::mem;
+
 use super::{EntryKind, Log, QueryRef};
 use crate::{
     dht::{Digest, PeerId, QueryId, Timestamp},
     state::{Query, State, queries::query::RequestId},
 };
+
+/// A sweep visits every entry, which is too slow to do for each query of a busy node.
+const DROPPED_PER_SWEEP: usize = 8;
 
 impl Log {
     fn reference(&self, id: QueryId) -> QueryRef {
@@ -31,8 +36,16 @@ impl Log {
         }
     }
 
-    /// Removes the entries of a query that is no longer listed.
-    pub(in crate::state) fn forget_query(&mut self, id: QueryId) {
+    /// Handles a query that is no longer listed. Its entries have no group, and are removed together with others.
+    pub(in crate::state) fn on_query_dropped(&mut self, id: QueryId) {
+        self.dropped_queries.push(self.reference(id));
+        if self.dropped_queries.len() == DROPPED_PER_SWEEP {
+            let dropped = mem::take(&mut self.dropped_queries);
+            self.entries.retain(|entry| entry.query().is_none_or(|query| !dropped.contains(&query)));
+        }
+    }
+
+    fn forget_query(&mut self, id: QueryId) {
         let query = Some(self.reference(id));
         self.entries.retain(|entry| entry.query() != query);
     }

@@ -646,6 +646,7 @@ impl Query {
             self.finish_lookup(&outcome, local_id, now);
             self.abandon_lookup_requests(now);
         }
+        self.sent.shrink_to_fit();
         self.truncate_providers(local_id);
         if !self.origins.is_empty()
             && let Some(best) = self.best_found().map(|found| found.value.clone())
