@@ -1,6 +1,7 @@
 //! Tests of the demo network.
 
 mod attacks;
+mod join;
 pub(super) mod network;
 mod record_loss;
 mod stepping;

@@ -178,6 +178,7 @@ impl Plan {
 
         // An exercise asks for the tables afterward, so only its own commands may change them.
         config.policy.refills_table = self.config.ids.is_none() || template.policy == node::Policy::PLAIN_DEMO;
+        config.policy.joins_in_turns = self.config.ids.is_some();
 
         // The user's network settings apply only to n0.
         let address = self.address(node_index);

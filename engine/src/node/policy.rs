@@ -4,6 +4,14 @@
 
 use std::time::Duration;
 
+/// Which bootstraps follow the Kademlia paper, instead of libp2p-kad.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum JoinStyle {
+    Libp2p,
+    PaperIfTyped,
+    Paper,
+}
+
 /// The settings in which demo nodes differ from regular nodes.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 #[expect(clippy::struct_excessive_bools, reason = "the flags are independent of each other")]
@@ -15,6 +23,9 @@ pub struct Policy {
     pub extends_kad: bool,
     /// Whether the nodes of a demo network start with converged routing tables instead of bootstrapping.
     pub starts_settled: bool,
+    pub join_style: JoinStyle,
+    /// Whether a join sends one request at a time, so that it always gives the same routing table.
+    pub joins_in_turns: bool,
     /// The interval between periodic bootstraps, or `None` to disable them.
     pub bootstrap_interval: Option<Duration>,
     /// Whether kad also bootstraps by itself after the node has joined, whenever a small table gains a peer.
@@ -59,6 +70,8 @@ impl Policy {
         is_simulated: false,
         extends_kad: true,
         starts_settled: false,
+        join_style: JoinStyle::PaperIfTyped,
+        joins_in_turns: false,
         bootstrap_interval: Some(Duration::from_mins(5)),
         refills_table: true,
         skips_second_bootstrap: true,
@@ -80,6 +93,8 @@ impl Policy {
         is_simulated: true,
         extends_kad: false,
         starts_settled: true,
+        join_style: JoinStyle::Paper,
+        joins_in_turns: false,
         bootstrap_interval: None,
         refills_table: true,
         skips_second_bootstrap: true,
@@ -102,6 +117,7 @@ impl Policy {
     pub const PLAIN_DEMO: Self = Self {
         is_simulated: true,
         extends_kad: false,
+        join_style: JoinStyle::Libp2p,
         skips_second_bootstrap: false,
         refreshes_full_buckets: true,
         max_kept_peers: 0,

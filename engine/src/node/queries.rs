@@ -258,7 +258,8 @@ impl Queries {
     ) -> QueryId {
         let query = self.ids.assign(id);
         let cause = self.commands.on_query_started(id, query);
-        ctx.emit(NodeEvent::QueryStarted { query, kind, key, cause, known: Some(known), wanted: None });
+        let wanted = ctx.kademlia().join_width(id);
+        ctx.emit(NodeEvent::QueryStarted { query, kind, key, cause, known: Some(known), wanted });
         query
     }
 

@@ -101,6 +101,7 @@ impl Overlay {
         match canvas.drawn.queries_figure {
             QueriesFigure::Tree if is_about_queries => self.explanation = texts::key_map(scene),
             QueriesFigure::Chart if is_about_queries => self.explanation = texts::chart(),
+            QueriesFigure::Join if is_about_queries => self.explanation = texts::join(),
             _ => {}
         }
 

@@ -24,6 +24,7 @@
 //!
 //! `key` and `table` describe a scene as a `Tree`, and `layout` arranges the `Tree` without looking at the scene.
 
+mod buckets;
 mod builder;
 mod copies;
 mod current;
@@ -34,13 +35,14 @@ mod mark;
 mod table;
 mod tree;
 
+pub(crate) use buckets::BucketTree;
 pub(crate) use current::CurrentMap;
 pub(crate) use key::KeyMap;
 pub(crate) use layout::{
     lanes::{Extras, Lane},
     widths::{LaneCount, MAX_NAMED_LEAVES, Widths},
 };
-pub(crate) use leaves::{Leaves, count_nodes};
+pub(crate) use leaves::{Leaves, count_nodes, fit_name};
 pub(crate) use table::{draw_empty_table, draw_own_table, draw_remote_table};
 
 use ratatui::{

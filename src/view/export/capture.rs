@@ -67,7 +67,7 @@ fn render_figure(scene: &Scene, width: u16, height: u16) -> Buffer {
             map::draw_network(canvas, compact_area, scene)
         } else if let Some(lesson_figure) = LessonFigure::new(scene, compact_area) {
             lesson_figure.draw(canvas, compact_area, scene)
-        } else if shown == QueriesFigure::Chart
+        } else if matches!(shown, QueriesFigure::Chart | QueriesFigure::Join)
             && let Some(chart) = Chart::new(canvas, figure, scene)
         {
             chart.draw(canvas, figure)

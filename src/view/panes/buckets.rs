@@ -36,8 +36,8 @@ use crate::{
         },
     },
 };
-use kadscope_engine::{dht::kad_index, format::pluralize, state::Query};
-use rows::{Table, TableLayout, bucket_line, own_line};
+use kadscope_engine::{dht::Kind, dht::kad_index, format::pluralize, state::Query};
+use rows::{Table, TableLayout, bucket_line, empty_runs, has_new_peer, new_peer_style, own_line, run_line};
 
 /// The minimum width at which the zoomed pane shows the column of details beside the map.
 const MIN_WIDTH_FOR_DETAILS: u16 = 110;
@@ -59,8 +59,11 @@ pub(crate) fn preferred_height(scene: &Scene, width: u16) -> u16 {
         return TABLE_OVERHEAD + 1 + to_u16(entries);
     }
     let note_height = table_problem(scene).map_or(0, |note| note.height(scene, width.saturating_sub(4).into()));
-    let table_height =
-        if buckets.entry_count() == 0 { FRAME_HEIGHT } else { TABLE_OVERHEAD + scene.state.bucket_count() + 1 };
+    let table_height = if buckets.entry_count() == 0 {
+        FRAME_HEIGHT
+    } else {
+        TABLE_OVERHEAD + scene.state.bucket_count() - folded_count(scene) + 1
+    };
     table_height + note_height
 }
 
@@ -76,7 +79,12 @@ pub(super) fn heights(scene: &Scene, width: u16) -> RangeInclusive<u16> {
         return preferred..=preferred;
     }
     let empty_count = (0..state.bucket_count()).filter(|cpl| state.buckets.get(*cpl).is_none()).count();
-    preferred - to_u16(empty_count)..=preferred
+    preferred + folded_count(scene) - to_u16(empty_count)..=preferred
+}
+
+/// Returns the rows that are saved by folding each run of empty buckets into one.
+fn folded_count(scene: &Scene) -> u16 {
+    empty_runs(scene).iter().map(|run| run.end() - run.start()).sum()
 }
 
 pub(crate) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene) {
@@ -138,6 +146,9 @@ fn legend(scene: &Scene, skipped: usize, has_own_row: bool) -> Legend {
         legend.push(label.glyph, label.style, label.word);
     }
 
+    if has_new_peer(scene) {
+        legend.push(" ", new_peer_style(scene), "just added");
+    }
     if key_bucket(scene).is_some_and(|cpl| cpl < state.bucket_count() || has_own_row) {
         legend.push("◆", theme.mark, "key");
     }
@@ -178,7 +189,8 @@ fn key_bucket(scene: &Scene) -> Option<u16> {
     if scene.state.is_alone() || scene.hides.next_step {
         return None;
     }
-    let lookup = scene.ui.followed_query(scene.state).and_then(Query::lookup)?;
+    let has_key = |query: &&Query| query.kind != Kind::Bootstrap || query.finished.is_none();
+    let lookup = scene.ui.followed_query(scene.state).filter(has_key).and_then(Query::lookup)?;
     Some(lookup.target.common_prefix(&scene.state.position))
 }
 
@@ -201,11 +213,15 @@ fn draw_table(canvas: &mut Canvas, area: Rect, scene: &Scene) -> (Legend, Overfl
 
     let height = usize::from(area.height.saturating_sub(1));
     let selected = ui.selected_bucket(state);
+    let is_browsed = frame::has_focus(scene, Pane::Buckets) || frame::filter(scene, Pane::Buckets).is_some();
+    let runs = if is_browsed { Vec::new() } else { empty_runs(scene) };
+    cpls.retain(|cpl| runs.iter().all(|run| run.start() == cpl || !run.contains(cpl)));
     let mut skipped = Vec::new();
     while cpls.len() > height
         && let Some(index) = cpls.iter().rposition(|cpl| state.buckets.get(*cpl).is_none() && Some(*cpl) != selected)
     {
-        skipped.push(cpls.remove(index));
+        let cpl = cpls.remove(index);
+        skipped.extend(runs.iter().find(|run| run.contains(&cpl)).cloned().unwrap_or(cpl..=cpl));
     }
     let selected = selected.filter(|cpl| cpls.contains(cpl));
     let above = cpls.iter().copied().filter(|cpl| Some(*cpl) < selected).rev();
@@ -217,7 +233,10 @@ fn draw_table(canvas: &mut Canvas, area: Rect, scene: &Scene) -> (Legend, Overfl
     let mut rest = canvas.write_above(area, vec![Line::styled(layout.titles(), theme.quiet)]);
     for (line_index, &cpl) in (0..).zip(&window.rows) {
         let (row_area, below) = split_top(rest, 1);
-        draw_row(canvas, row_area, scene, &layout, cpl, line_index);
+        match runs.iter().find(|run| run.contains(&cpl)) {
+            Some(run) => canvas.render_widget(run_line(scene, run), row_area),
+            None => draw_row(canvas, row_area, scene, &layout, cpl, line_index),
+        }
         let has_pointer = frame::selection_style(scene, Pane::Buckets, Row::Bucket(cpl)).is_some();
         if cpl > 0 && skipped.contains(&(cpl - 1)) && !has_pointer {
             canvas.print(row_area, row_area.x, row_area.y, &[Span::styled(GAP_MARK, theme.active)]);

@@ -41,6 +41,8 @@ pub enum QueriesFigure {
     /// The tree of its key, because the lookup is outdated.
     Tree,
     Chart,
+    /// The chart of a join.
+    Join,
 }
 
 impl FrameInfo {

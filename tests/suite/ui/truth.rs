@@ -16,6 +16,7 @@ mod checks;
 mod claims;
 mod evidence;
 mod first_steps;
+mod join;
 mod late;
 mod leaves;
 mod log;

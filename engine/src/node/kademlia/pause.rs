@@ -164,6 +164,11 @@ impl Kademlia {
             return false;
         }
 
+        self.poll_joins(cx);
+        if self.joins.is_finding_keys() {
+            return false;
+        }
+
         self.skip_refill();
         // kad gives up on unresponsive peers in one pass, and only replaces them in the next.
         let mut contacted = self.drain_kad(cx);
@@ -174,7 +179,12 @@ impl Kademlia {
         // This one lasts until the next step, so that polling for an urgent event starts no bootstrap either.
         self.skip_refill();
 
-        let has_finished_all_queries = self.queries.is_empty();
+        // The step goes on with the first refresh, once that has its key.
+        if contacted.is_empty() && self.joins.is_finding_keys() {
+            return true;
+        }
+
+        let has_finished_all_queries = self.queries.is_empty() && !self.joins.is_finding_keys();
         if has_finished_all_queries {
             self.pause.steps_remaining = 0;
         } else {

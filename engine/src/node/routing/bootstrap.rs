@@ -19,7 +19,7 @@ pub(in crate::node) fn on_finished(ctx: &mut Context) {
     }
 }
 
-/// Ends the lookups with which automatic bootstraps refresh full buckets. Bootstraps started by a command are exempt.
+/// Ends the lookups with which kad's bootstraps refresh full buckets.
 ///
 /// These lookups cannot add peers, and in a large network each of them waits for silent ones.
 pub(in crate::node) fn skip_full_buckets(ctx: &mut Context) {
@@ -29,7 +29,7 @@ pub(in crate::node) fn skip_full_buckets(ctx: &mut Context) {
 
     let lookups: Vec<_> = ctx.kad().iter_queries().filter_map(|query| bootstrap_target(&query)).collect();
     for (query, target) in lookups {
-        if ctx.kademlia().is_automatic(query) && table::is_bucket_full(ctx, target) {
+        if table::is_bucket_full(ctx, target) {
             ctx.kademlia_mut().finish_lookup(query);
         }
     }

@@ -85,7 +85,11 @@ impl State {
         let knows_peers = (is_generic || !lists_initial_peers) && self.has_evidence_of_peers();
 
         let query = self.queries.get_mut(query).filter(|query| query.finished.is_none());
-        let Some(lookup) = query.and_then(|query| query.lookups.last_mut()) else { return };
+        let Some(query) = query else { return };
+        if query.kind == Kind::Bootstrap && wanted.is_some() && !query.has_gaps {
+            query.join.get_or_insert_default();
+        }
+        let Some(lookup) = query.lookups.last_mut() else { return };
         if knows_peers {
             lookup.require_request();
         }

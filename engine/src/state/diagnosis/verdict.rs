@@ -231,7 +231,8 @@ fn bootstrap_verdict(query: &Query, state: &State) -> Verdict {
     }
     let failures = FailureSummary::from_query(query);
     let answered = opening(format!("{} of {} requests answered", query.responses, query.requests));
-    let table = format!(", {} in the routing table", format_peer_count(state.buckets.entry_count()));
+    let added = query.join.as_ref().map_or_default(|join| format!(", {} added", format_peer_count(join.added.len())));
+    let table = format!("{added}, {} in the routing table", format_peer_count(state.buckets.entry_count()));
     success(
         answered
             + failures.format_suffix()

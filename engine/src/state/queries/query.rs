@@ -1,8 +1,10 @@
 //! The requests, responses and results of a single query.
 
+mod join;
 mod requests;
 mod stores;
 
+pub use join::{JoinRecord, ReachedBucket};
 pub use requests::{RequestId, RequestReport, Response, Stage};
 pub use stores::StoreResult;
 
@@ -136,6 +138,8 @@ pub struct Query {
     pub size_estimate: Option<SizeEstimate>,
     /// Set if the query queued its record to be sent later, or sent such a record.
     pub deferral: Option<Deferral>,
+    /// Set for a bootstrap that follows the paper, if it was observed from its start.
+    pub join: Option<Box<JoinRecord>>,
     evidence: Evidence,
     /// The requests of kad, oldest first. A routine query keeps none.
     sent: Vec<QueryRequest>,
@@ -221,6 +225,7 @@ impl Query {
             region: None,
             size_estimate: None,
             deferral: None,
+            join: None,
             evidence: Evidence::default(),
             sent: Vec::new(),
             is_cut_off: false,
@@ -252,9 +257,9 @@ impl Query {
         Self { finished: Some(end), outcome: Outcome { unseen: true, ..Outcome::default() }, ..self.clone() }
     }
 
-    /// Returns the running lookup, or the most recent one if none is running.
+    /// Returns the running lookup, or the most recent one if none is running. A finished join is about its first.
     pub fn lookup(&self) -> Option<&Lookup> {
-        self.lookups.last()
+        if self.join.is_some() && self.finished.is_some() { self.lookups.first() } else { self.lookups.last() }
     }
 
     /// Returns what is now known about the peer that the query looks for, unless the target is a key or this node.

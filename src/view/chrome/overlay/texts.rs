@@ -83,6 +83,21 @@ fn lookup(query: &Query) -> Explanation {
     }
 }
 
+pub(super) fn join() -> Explanation {
+    Explanation {
+        title: "Reading a join",
+        answer: Answer::new(
+            "Each line is a bucket of your routing table, below the nodes that belong into it.",
+            "A peer that your node reaches takes a free slot of its bucket.",
+        ),
+        notes: vec![
+            "First, your node looks up its own hash. Each arrow is one request, and they shrink toward your neighbors.",
+            "Then it looks up a key in each farther bucket, until that is full. Each arrow is one such lookup.",
+        ],
+        keys: &[("F4", "one lookup in detail")],
+    }
+}
+
 pub(super) fn chart() -> Explanation {
     Explanation {
         title: "Reading the chart",

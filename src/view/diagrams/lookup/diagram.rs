@@ -454,7 +454,7 @@ impl<'a> Diagram<'a> {
     fn draw_key(&self, pen: &mut Pen) {
         let Self { layout, scene, query, .. } = self;
         let name = match query.kind {
-            Kind::Bootstrap if query.lookups.len() > 1 => {
+            Kind::Bootstrap if self.lookup.key != query.key => {
                 format!("a key in {}", query_status::bootstrap_phase(scene, self.lookup))
             }
             Kind::Bootstrap => "this node's ID".to_owned(),

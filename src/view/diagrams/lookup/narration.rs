@@ -511,7 +511,7 @@ fn final_peers(scene: &Scene, lookup: &Lookup) -> String {
     }
 }
 
-/// Formats how many peers a lookup looks for. That is k, except in a bootstrap, which always looks for 20.
+/// Formats how many peers a lookup looks for. That is k, except in libp2p's bootstrap, which always looks for 20.
 fn format_result_count(scene: &Scene, lookup: &Lookup) -> String {
     let symbol = if lookup.num_results == scene.state.session.k { " (k)" } else { "" };
     format!("{}{symbol}", lookup.num_results)

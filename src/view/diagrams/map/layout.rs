@@ -6,6 +6,7 @@
 //! A *column* is a leaf, a pile, a run of empty levels or the center, and is several terminal *cells* wide. Its *stem*
 //! is the vertical line that leads down to it. Leaves and piles stand on the *ground*, with their labels below it.
 
+pub(super) mod buckets;
 mod columns;
 mod drawing;
 mod forks;

@@ -68,6 +68,10 @@ struct RecordFacts {
     has_earlier_value: bool,
 }
 
+pub(crate) fn fit_name(scene: &Scene, node: &PeerId, width: usize) -> String {
+    NameFirst::new(scene, node, Label::short_or_you(scene, node)).fit(width)
+}
+
 fn shown_peers<'a>(scene: &Scene<'a>) -> impl Iterator<Item = &'a Peer> {
     scene.state.peers.filter_candidates().filter(|peer| !peer.is_temporary() && !is_left_out(peer))
 }
@@ -191,13 +195,14 @@ impl<'a> Leaves<'a> {
         self.record.as_ref().map(|record| &record.holders)
     }
 
-    /// Returns what the rows call a node.
-    pub(crate) fn name(&self, node: &PeerId) -> String {
-        self.fit_name(node, self.lanes.name_width().max(MIN_NAME_WIDTH_IN_ROWS))
+    /// Returns the columns that the rows have for a name.
+    pub(crate) fn name_width(&self) -> usize {
+        self.lanes.name_width().max(MIN_NAME_WIDTH_IN_ROWS)
     }
 
-    fn fit_name(&self, node: &PeerId, width: usize) -> String {
-        NameFirst::new(self.scene, node, Label::short_or_you(self.scene, node)).fit(width)
+    /// Returns what the rows call a node.
+    pub(crate) fn name(&self, node: &PeerId) -> String {
+        fit_name(self.scene, node, self.name_width())
     }
 
     /// Draws the tree, and returns its legend. It leaves to `?` the glyphs that the words below the leaves explain.
@@ -234,7 +239,7 @@ impl<'a> Leaves<'a> {
             let badge = if has_margin { BADGE } else { BADGE.trim() };
             Span::styled(badge, theme.accent.patch(theme.badge))
         } else {
-            Span::styled(self.fit_name(node, self.lanes.name_width()), mark.style(theme))
+            Span::styled(fit_name(self.scene, node, self.lanes.name_width()), mark.style(theme))
         };
         let glyph = if mark == Mark::ThisNode { Span::styled("●", theme.accent) } else { mark.to_span(theme) };
 

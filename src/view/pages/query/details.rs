@@ -47,7 +47,7 @@ pub(crate) fn lines(scene: &Scene, query: &Query, lookup: &Lookup, width: u16) -
         write_truth(&mut page, scene, query, &score);
     }
     write_failures(&mut page, scene, lookup);
-    write_earlier_lookups(&mut page, scene, query);
+    write_other_lookups(&mut page, scene, query);
     if lookup.dropped > 0 {
         page.field("not listed", &format!("{} that the lookup did not query", format_peer_count(lookup.dropped)));
     }
@@ -268,10 +268,10 @@ fn format_whereabouts(scene: &Scene, queried: &LookupPeer) -> Option<String> {
     Some(format!(", at {}{problem}", addresses.join(", ")))
 }
 
-/// Summarizes the lookups before the one that is shown. Only a bootstrap has any.
-fn write_earlier_lookups(page: &mut PageWriter, scene: &Scene, query: &Query) {
-    let Some((_, earlier)) = query.lookups.split_last() else { return };
-    for lookup in earlier {
+/// Summarizes the lookups besides the one that is shown. Only a bootstrap has any.
+fn write_other_lookups(page: &mut PageWriter, scene: &Scene, query: &Query) {
+    let shown = query.lookup().map(|lookup| &lookup.key);
+    for lookup in query.lookups.iter().filter(|lookup| Some(&lookup.key) != shown) {
         let queried = lookup.peers.values().filter(|peer| peer.requested_at.is_some()).count();
         let known = lookup.peers.len() + lookup.dropped;
         let hops = pluralize(lookup.hop_count().into(), "hop");

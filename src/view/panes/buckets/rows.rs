@@ -1,8 +1,11 @@
 //! The rows of a routing table: either this node's own table, or a table read from a peer.
 
-use std::{iter, time::Duration};
+use std::{iter, ops::RangeInclusive, time::Duration};
 
-use ratatui::text::{Line, Span};
+use ratatui::{
+    style::Style,
+    text::{Line, Span},
+};
 
 use super::key_bucket;
 use crate::view::{
@@ -23,6 +26,10 @@ use kadscope_engine::{
 
 /// How long a slot is highlighted after a peer was inserted into it or removed from it.
 const HIGHLIGHT_DURATION: Duration = Duration::from_secs(2);
+/// This many empty buckets in a row share one row.
+const MIN_FOLDED_RUN: usize = 4;
+/// Prefixes are cut only after this many bits.
+const MIN_PREFIX_BITS: u16 = 8;
 /// If buckets have at most this many slots, their column asks for enough width to put a blank between the glyphs.
 const MAX_SPACED_SLOTS: usize = 8;
 /// The combined width of the two extra columns in the zoomed pane: libp2p-kad's index of each bucket, and the bucket's
@@ -52,6 +59,12 @@ impl<'a> Table<'a> {
             return scene.state.bucket_count();
         }
         self.buckets.depth().max(scene.state.short_ids().map_or(1, IdSpace::bits))
+    }
+
+    /// Returns how many bits the prefixes have room for. Those beyond a run of empty buckets would crowd out the names.
+    fn prefix_bits(self, scene: &Scene) -> u16 {
+        let runs = if self.is_own && !scene.ui.is_zoomed() { empty_runs(scene) } else { Vec::new() };
+        runs.first().map_or(u16::MAX, |run| MIN_PREFIX_BITS.max(*run.start())).min(self.depth(scene))
     }
 
     /// Returns the number of slots that a row needs room for, which is usually `k`.
@@ -92,6 +105,40 @@ impl<'a> Table<'a> {
     }
 }
 
+/// Returns the long runs of empty buckets in this node's table. An exercise with short IDs shows every bucket.
+pub(super) fn empty_runs(scene: &Scene) -> Vec<RangeInclusive<u16>> {
+    let state = scene.state;
+    if state.short_ids().is_some() || scene.hides.peer_counts {
+        return Vec::new();
+    }
+    let mut runs = Vec::new();
+    let mut start = 0;
+    for bucket in state.buckets.iter() {
+        if (start..bucket.cpl).len() >= MIN_FOLDED_RUN {
+            runs.push(start..=bucket.cpl - 1);
+        }
+        start = bucket.cpl + 1;
+    }
+    runs
+}
+
+pub(super) fn run_line(scene: &Scene, run: &RangeInclusive<u16>) -> Line<'static> {
+    let theme = scene.theme;
+    let key_mark = if key_bucket(scene).is_some_and(|cpl| run.contains(&cpl)) { " ◆" } else { "" };
+    let words = format!(" #{}–{} are empty", run.start(), run.end());
+    Line::from(vec![Span::styled(words, theme.quiet), Span::styled(key_mark, theme.mark)])
+}
+
+pub(super) fn has_new_peer(scene: &Scene) -> bool {
+    let mut changes = scene.state.routing_changes.newest_first(scene.now, Some(HIGHLIGHT_DURATION));
+    changes.any(|(_, change)| matches!(change.change, Change::Inserted | Change::Evicted(_)))
+}
+
+/// Amber would mean that something waits.
+pub(super) fn new_peer_style(scene: &Scene) -> Style {
+    scene.theme.good.patch(scene.theme.badge)
+}
+
 /// Returns the column titles and one row per bucket for a routing table read from a peer.
 pub(crate) fn remote_lines(scene: &Scene, owner: &Position, buckets: &Buckets, width: u16) -> Vec<Line<'static>> {
     let table = Table { buckets, owner, is_own: false };
@@ -129,7 +176,7 @@ impl<'a> TableLayout<'a> {
         let number = table.number_width(scene);
         let count = table.count_width(scene);
         let room = usize::from(width).saturating_sub(number + count + GAPS_WIDTH);
-        let prefix = (bits::width(table.depth(scene)) + 1).max("bucket, prefix".len().saturating_sub(number));
+        let prefix = (bits::width(table.prefix_bits(scene)) + 1).max("bucket, prefix".len().saturating_sub(number));
         if prefix + table.least_peers_width(scene, room) > room {
             return None;
         }
@@ -278,7 +325,8 @@ pub(super) fn bucket_line(scene: &Scene, layout: &TableLayout, cpl: u16) -> Line
     let mut line = Line::from(vec![Span::raw(" "), label]);
     if layout.prefix > 0 {
         line.push_span(" ".repeat(layout.number + 2 - line.width()));
-        line.spans.extend(bits::subtree_prefix(theme, layout.table.owner, cpl, state.short_ids()));
+        let prefix = Line::from(bits::subtree_prefix(theme, layout.table.owner, cpl, state.short_ids()));
+        line.spans.extend(line::truncate(prefix, layout.prefix - 1).spans);
     }
     let padding = 1 + layout.label_width() - line.width();
     if layout.table.is_own && key_bucket(scene) == Some(cpl) {
@@ -344,7 +392,6 @@ fn slots(scene: &Scene, layout: &TableLayout, bucket: Option<&Bucket>, cpl: u16)
         }
     }
 
-    let highlight = theme.active.patch(theme.strong);
     let mut glyphs: Vec<Span> = bucket
         .iter()
         .flat_map(|bucket| &bucket.entries)
@@ -354,7 +401,7 @@ fn slots(scene: &Scene, layout: &TableLayout, bucket: Option<&Bucket>, cpl: u16)
             } else {
                 StatusLabel::for_remote_entry(scene, &entry.peer)
             };
-            Span::styled(label.glyph, if inserted.contains(&entry.peer) { highlight } else { label.style })
+            Span::styled(label.glyph, if inserted.contains(&entry.peer) { new_peer_style(scene) } else { label.style })
         })
         .collect();
     if let Some(bucket) = layout.named_bucket(cpl) {
@@ -365,7 +412,7 @@ fn slots(scene: &Scene, layout: &TableLayout, bucket: Option<&Bucket>, cpl: u16)
         glyphs.insert(state.session.k, Span::styled("│", theme.strong));
     }
     let free = state.session.k.saturating_sub(glyphs.len());
-    glyphs.extend(vec![Span::styled("·", highlight); free.min(removed)]);
+    glyphs.extend(vec![Span::styled("·", theme.bad.patch(theme.strong)); free.min(removed)]);
     fit_slots(scene, &glyphs, state.session.k, width)
 }
 

@@ -19,12 +19,13 @@ mod arrows;
 mod fold;
 mod groups;
 mod headline;
+mod join;
 mod room;
 mod rows;
 
 use ratatui::layout::{Rect, Size};
 
-use self::{groups::Narrator, room::Room};
+use self::{groups::Narrator, join::JoinChart, room::Room};
 use super::is_browsed;
 use crate::{
     ui::{ChartStatus, LookupView, lists::node_list::SortTarget},
@@ -40,7 +41,15 @@ use crate::{
 };
 use kadscope_engine::{dht::Kind, state::Query};
 
-pub(crate) struct Chart<'a> {
+pub(crate) struct Chart<'a>(Figure<'a>);
+
+enum Figure<'a> {
+    Log(LogChart<'a>),
+    Join(JoinChart<'a>),
+}
+
+/// The chart of all that has happened, below the tree of a key.
+struct LogChart<'a> {
     scene: &'a Scene<'a>,
     /// The query of this node that the headline is about.
     query: Option<&'a Query>,
@@ -59,12 +68,18 @@ impl<'a> Chart<'a> {
         if needs_lookup(scene) {
             return None;
         }
-        let room = Room::new(size, scene)?;
-        scene.state.log_groups().next()?;
-
         let (query, target) = subject(scene);
+        let join = query.and_then(|query| JoinChart::new(scene, query, size));
+        let room = Room::new(size, scene).filter(|_| scene.state.log_groups().next().is_some());
         // Without a key, a demo has more to tell with the tree of this node's buckets.
-        (target.is_some() || !scene.knows_all_nodes()).then_some(Self { scene, query, target, room })
+        let room = room.filter(|_| target.is_some() || !scene.knows_all_nodes());
+        // The chart of a join has no rows for what peers have sent since.
+        let last_request = scene.state.log.received().next().map(|(at, _)| at);
+        let has_news = query.and_then(|query| query.finished).is_some_and(|end| last_request > Some(end));
+        match (join, room) {
+            (Some(join), room) if room.is_none() || !has_news => Some(Self(Figure::Join(join))),
+            (_, room) => Some(Self(Figure::Log(LogChart { scene, query, target, room: room? }))),
+        }
     }
 
     /// Returns whether the chart would be drawn if the Queries pane were zoomed.
@@ -76,12 +91,25 @@ impl<'a> Chart<'a> {
 
     /// Returns whether the chart fits into the window only without the header, the footer and the frames.
     pub(crate) fn needs_whole_window(window: Rect, scene: &Scene) -> bool {
-        Room::new(room::zoomed_size(window), scene).is_none()
+        Chart::with_size(room::zoomed_size(window), scene).is_none()
             && Chart::with_size(room::bare_size(window), scene).is_some()
     }
 
     /// Draws the chart, and returns its legend.
     pub(crate) fn draw(self, canvas: &mut Canvas, area: Rect) -> Legend {
+        match self.0 {
+            Figure::Log(chart) => chart.draw(canvas, area),
+            Figure::Join(chart) => {
+                canvas.drawn.queries_figure = QueriesFigure::Join;
+                canvas.drawn.chart = ChartStatus::Shown { scroll_limit: 0 };
+                chart.draw(canvas, area)
+            }
+        }
+    }
+}
+
+impl LogChart<'_> {
+    fn draw(self, canvas: &mut Canvas, area: Rect) -> Legend {
         let Self { scene, query, target, room } = self;
         let shown_key = target.as_ref().map(|target| target.key.clone());
         let leaves = Leaves::new(scene, target, query, area.width.into(), room.fork_rows());

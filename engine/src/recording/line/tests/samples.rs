@@ -131,6 +131,7 @@ fn version_and_lan_events() -> Vec<Event> {
     let truth = GroundTruth { cut_off: vec![peer(2)], loss_percent: 10, ..GroundTruth::default() };
     events.push(Event::Truth { query: QUERY_ID, truth });
     events.push(Event::VersionsUnchecked { query: QUERY_ID, peers: vec![peer(2)] });
+    events.push(Event::BucketReached { query: QUERY_ID, cpl: 3, skipped: false });
 
     let loopback = MdnsInterface {
         address: [127, 0, 0, 1].into(),

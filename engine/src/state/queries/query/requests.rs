@@ -41,6 +41,8 @@ pub(super) struct QueryRequest {
     to: PeerId,
     kind: RpcKind,
     stage: Stage,
+    referrer: Option<PeerId>,
+    bucket: Option<u16>,
     progress: Progress,
     is_slow: bool,
     /// The closest peer in the response, if that is closer to the key than the recipient.
@@ -64,6 +66,9 @@ pub struct RequestReport {
     pub stage: Stage,
     /// The first peer that returned the recipient, unless that came from the routing table.
     pub referrer: Option<PeerId>,
+    /// The bucket that a join refreshes with the request.
+    pub bucket: Option<u16>,
+    pub started_at: Timestamp,
     pub is_sent: bool,
     pub is_slow: bool,
     /// Whether the lookup ended without needing the result. A late one is still reported.
@@ -114,7 +119,9 @@ impl Query {
         }
 
         let index = self.index_of(number)?;
-        let lookup = self.lookup_with(&rpc.peer);
+        // A late response of a join's first lookup may come from a peer that a refresh knows too.
+        let is_about_own_id = self.join.is_some() && self.sent[index].bucket.is_none();
+        let lookup = if is_about_own_id { self.lookups.first() } else { self.lookup_with(&rpc.peer) };
         // kad counts a provider without an address as a queried peer, but the query does not.
         if lookup.is_none() && matches!(rpc.phase, Phase::Failed { failure: Failure::NoAddress }) {
             self.sent.remove(index);
@@ -133,6 +140,7 @@ impl Query {
 
     fn start_request(&mut self, rpc: &Rpc, number: u64, progress: Progress, now: Timestamp) -> Option<RequestId> {
         let known = self.lookup_with(&rpc.peer).and_then(|lookup| lookup.peer(&rpc.peer));
+        let referrer = known.and_then(|peer| peer.referrer);
         let stage = match rpc.kind {
             _ if self.is_routine() || self.sent.len() == MAX_REQUESTS => return None,
             RpcKind::PutValue | RpcKind::AddProvider => Stage::Store,
@@ -149,6 +157,8 @@ impl Query {
             to,
             kind,
             stage,
+            referrer,
+            bucket: self.refreshed_bucket(),
             progress,
             is_slow: false,
             closer: None,
@@ -199,13 +209,15 @@ impl Query {
     }
 
     fn report_sent(&self, request: &QueryRequest) -> RequestReport {
-        let &QueryRequest { to, kind, stage, is_slow, abandoned, ref progress, .. } = request;
+        let &QueryRequest { to, kind, stage, referrer, bucket, is_slow, abandoned, ref progress, .. } = request;
         let response = self.describe_response(request);
         RequestReport {
             to,
             kind,
             stage,
-            referrer: self.lookup_with(&to).and_then(|lookup| lookup.peer(&to)?.referrer),
+            referrer,
+            bucket,
+            started_at: progress.started_at,
             is_sent: progress.is_sent(),
             is_slow,
             is_cut_off: abandoned.is_some_and(|end| !end.has_timed_out) && response != Response::Unseen,
@@ -252,6 +264,8 @@ impl Query {
             kind: if is_about_value { RpcKind::GetValue } else { RpcKind::GetProviders },
             stage: Stage::Check,
             referrer: None,
+            bucket: None,
+            started_at: self.finished.unwrap_or(self.started),
             is_sent: true,
             is_slow: false,
             is_cut_off: false,

@@ -327,6 +327,31 @@ pub(super) fn choose_lanes(tree: &Tree, width: usize, height: usize) -> Vec<Colu
     plan.columns()
 }
 
+/// Returns a pile for each bucket, a column for each run of empty ones, and the center. If there would be more than
+/// `limit` before the center, empty buckets are merged first, and then the closest.
+pub(super) fn choose_buckets(tree: &Tree, limit: usize) -> Vec<Column> {
+    let mut columns = Vec::new();
+    let mut next_cpl = 0;
+    for parts in smallest_parts(tree).chunk_by(|part, next| part.cpls == next.cpls) {
+        let cpl = *parts[0].cpls.start();
+        if cpl > next_cpl {
+            columns.push(Column::empty(tree, next_cpl..=cpl - 1));
+        }
+        columns.push(Column { shape: Shape::Pile, ..Column::join(parts) });
+        next_cpl = cpl + 1;
+    }
+    if columns.is_empty() {
+        columns.push(Column::empty(tree, 0..=0));
+    }
+    while columns.len() > limit.max(1) {
+        let index = columns.iter().rposition(|column| column.shape == Shape::Empty).unwrap_or(columns.len() - 2);
+        columns[index] = Column::join(&columns[index..index + 2]);
+        columns.remove(index + 1);
+    }
+    columns.push(Column::center(tree));
+    columns
+}
+
 /// Counts the lanes of the chart. This node has a leaf even if it is the center, or belongs to a pile.
 pub(super) fn count_lanes(tree: &Tree, columns: &[Column]) -> LaneCount {
     let count = |shape: Shape| columns.iter().filter(|column| column.shape == shape).count();

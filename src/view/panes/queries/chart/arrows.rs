@@ -8,7 +8,7 @@ use crate::{
         Scene,
         diagrams::{
             lookup::{failure_word, referral_path},
-            map::Leaves,
+            map::fit_name,
         },
         widgets::{query_status::next_peers, text},
     },
@@ -19,7 +19,7 @@ use kadscope_engine::{
     format::pluralize,
     state::{
         Query,
-        log::{Entry, Received},
+        log::Received,
         queries::query::{RequestReport, Response, Stage, StoreResult},
     },
 };
@@ -93,8 +93,8 @@ impl Arrow {
         Self::new(request.from, node, Cargo::Request(request.kind), describe_received(request))
     }
 
-    pub(super) fn for_sent(referrals: &Referrals, entry: &Entry, request: &RequestReport) -> Self {
-        let description = describe_sent(referrals, entry, request);
+    pub(super) fn for_sent(referrals: &Referrals, from: PeerId, request: &RequestReport) -> Self {
+        let description = describe_sent(referrals, request);
         let is_slow = request.is_slow || request.response == Response::Failed(Failure::TimedOut);
         let is_plain = matches!(description.0, Outcome::Suggested | Outcome::Other) && !is_slow;
         let is_lookup = matches!(request.stage, Stage::Hop(_));
@@ -103,7 +103,7 @@ impl Arrow {
             time: request.time,
             is_slow,
             importance: if is_plain && is_lookup { Importance::DeadEnd } else { Importance::Result },
-            ..Self::new(entry.node, request.to, Cargo::Request(request.kind), description)
+            ..Self::new(from, request.to, Cargo::Request(request.kind), description)
         }
     }
 
@@ -152,28 +152,29 @@ pub(super) fn mark_path(query: &Query, arrows: &mut [Arrow]) {
 /// Whom a query has asked because of whose response.
 pub(super) struct Referrals<'a> {
     scene: &'a Scene<'a>,
-    leaves: &'a Leaves<'a>,
+    name_width: usize,
     query: &'a Query,
     /// The peers that have an arrow in the lookup, with their referrers.
     asked: Vec<(PeerId, Option<PeerId>)>,
 }
 
 impl<'a> Referrals<'a> {
-    pub(super) fn new(scene: &'a Scene<'a>, leaves: &'a Leaves<'a>, query: &'a Query, is_followed: bool) -> Self {
-        let drawn = query.reports().filter(|request| matches!(request.stage, Stage::Hop(_)) && has_arrow(request));
+    pub(super) fn new(scene: &'a Scene<'a>, name_width: usize, query: &'a Query, is_followed: bool) -> Self {
+        let is_in_lookup = |request: &RequestReport| matches!(request.stage, Stage::Hop(_)) && request.bucket.is_none();
+        let drawn = query.reports().filter(|request| is_in_lookup(request) && has_arrow(request));
         let mut asked: Vec<(PeerId, Option<PeerId>)> = drawn.map(|request| (request.to, request.referrer)).collect();
-        if let Some(lookup) = query.lookup().filter(|_| is_followed) {
+        if let Some(lookup) = query.lookup().filter(|_| is_followed && query.refreshed_bucket().is_none()) {
             let next = next_peers(scene, query).into_iter().filter(|peer| !lookup.has_response_from(peer));
             asked.extend(next.filter_map(|peer| Some((peer, lookup.peer(&peer)?.referrer))));
         }
-        Self { scene, leaves, query, asked }
+        Self { scene, name_width, query, asked }
     }
 
     /// Describes a response without a record. `closer` is its best referral.
     fn describe(&self, request: &RequestReport, closer: Option<PeerId>) -> Description {
         let mut followed: Vec<String> = Vec::new();
         for (peer, _) in self.asked.iter().filter(|(_, referrer)| *referrer == Some(request.to)) {
-            let name = self.leaves.name(peer);
+            let name = fit_name(self.scene, peer, self.name_width);
             // Each lookup of a bootstrap may ask the same peer.
             if !followed.contains(&name) {
                 followed.push(name);
@@ -188,10 +189,13 @@ impl<'a> Referrals<'a> {
         }
 
         let Some(closer) = closer else { return describe_empty(request.kind) };
-        let suggested = format!("suggested {}", self.leaves.name(&closer));
+        let suggested = format!("suggested {}", fit_name(self.scene, &closer, self.name_width));
         if self.asked.iter().any(|(peer, _)| *peer == closer) {
             (Outcome::Other, vec![format!("also {suggested}"), suggested])
-        } else if self.query.finished.is_none() && self.query.store_requests == 0 {
+        } else if self.query.finished.is_none()
+            && self.query.store_requests == 0
+            && self.query.refreshed_bucket().is_none()
+        {
             (Outcome::Other, vec![suggested])
         } else if request.kind == RpcKind::FindNode {
             describe(Outcome::Other, &["had no better lead", "had no lead"])
@@ -206,9 +210,9 @@ pub(super) fn has_arrow(request: &RequestReport) -> bool {
     !request.is_cut_off || request.is_slow
 }
 
-fn describe_sent(referrals: &Referrals, entry: &Entry, request: &RequestReport) -> Description {
+fn describe_sent(referrals: &Referrals, request: &RequestReport) -> Description {
     let Referrals { scene, query, .. } = *referrals;
-    let age = scene.now.since(entry.at);
+    let age = scene.now.since(request.started_at);
     match &request.response {
         Response::Awaited if age <= MAX_WAIT => (Outcome::Awaited, vec![format!("{} s", age.as_secs())]),
         Response::Awaited | Response::Unknown => describe(Outcome::Failed, &["no result"]),

@@ -145,10 +145,10 @@ impl Narrator<'_> {
             return self.set_aside(group);
         }
 
-        let referrals = Referrals::new(scene, self.leaves, query, is_followed);
+        let referrals = Referrals::new(scene, self.leaves.name_width(), query, is_followed);
         for (entry, request) in entries.requests() {
             if has_arrow(&request) {
-                group.arrows.push(Arrow::for_sent(&referrals, entry, &request));
+                group.arrows.push(Arrow::for_sent(&referrals, entry.node, &request));
             } else {
                 group.cut_off.count += 1;
                 group.cut_off.sent += usize::from(request.is_sent);

@@ -63,3 +63,17 @@ fn list_of_lessons_fits_a_page_in_80_columns() {
         assert!(line.len() <= 76, "{line}");
     }
 }
+
+#[test]
+fn routing_table_folds_a_run_of_empty_buckets_and_keeps_its_names() {
+    let mut world = demo_network(200);
+    let deep = (1..200).map(id).max_by_key(|peer| world.cpl(peer)).expect("there are peers");
+    let far = (1..200).map(id).find(|peer| world.cpl(peer) == 0).expect("half of the peers share no bit");
+    let entry = |peer| Entry { peer, connected: false };
+    world.fill_routing_table(80.0, [entry(far), entry(deep)]);
+
+    let table = world.draw(120, 30, &Theme::color()).pane_text(Pane::Buckets);
+    assert_shows(&table, &format!("#1–{} are empty", world.cpl(&deep) - 1));
+    assert_shows(&table, &world.name(&deep));
+    assert_hides(&table, "#2 ");
+}

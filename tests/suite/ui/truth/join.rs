@@ -1,0 +1,44 @@
+//! The chart of a join.
+
+use kadscope::view::QueriesFigure;
+
+use super::{
+    super::screens::*,
+    network::{Network, Setup},
+};
+
+fn chart(network: &Network, (width, height): Size) -> String {
+    let frame = network.members["demo"].live().draw(width, height, &Theme::color());
+    assert_eq!(frame.drawn.queries_figure, QueriesFigure::Join, "{}", frame.text());
+    assert_hides(&frame.text(), "◆");
+    frame.pane_text(Pane::Queries)
+}
+
+/// Returns each number that stands before the word "request".
+fn request_counts(chart: &str) -> Vec<usize> {
+    let words: Vec<&str> = chart.split_whitespace().collect();
+    words
+        .array_windows()
+        .filter(|[_, noun]| noun.starts_with("request"))
+        .filter_map(|[count, _]| count.parse().ok())
+        .collect()
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 1)]
+async fn rows_of_a_join_add_up_and_stay_as_they_were() {
+    let mut network = Network::start(Setup::DemoWithIds).await;
+    for step in ["demo: spawn --paused --peer n4 n9", "demo: be 9", "demo: bootstrap"] {
+        network.play(step).await;
+    }
+
+    for size in [(120, 30), (160, 45), (200, 55)] {
+        let chart = chart(&network, size);
+        let counts = request_counts(&chart);
+        assert_eq!(counts[0], counts[1..].iter().sum::<usize>(), "{chart}");
+        assert_shows(&chart, "bucket #0");
+    }
+
+    let before = chart(&network, (160, 45));
+    network.play("demo: forget 4").await;
+    assert_eq!(chart(&network, (160, 45)), before);
+}
