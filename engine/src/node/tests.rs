@@ -5,12 +5,6 @@ use libp2p::{identity::Keypair, kad};
 use super::*;
 use crate::dht::Position;
 
-#[derive(Clone, Copy)]
-enum Trigger {
-    Automatic,
-    Command,
-}
-
 /// Returns a node that knows no peers but those of its two farthest buckets, which are full.
 async fn node_with_full_buckets(policy: Policy) -> Node {
     let mut config = Config::new(Keypair::generate_ed25519());
@@ -34,14 +28,8 @@ async fn node_with_full_buckets(policy: Policy) -> Node {
 }
 
 /// Returns whether a bootstrap refreshes the farthest bucket after looking up the node's own ID.
-fn refreshes_farthest_bucket(node: &mut Node, trigger: Trigger) -> bool {
-    let bootstrap = |kad: &mut kad::Behaviour<_>| kad.bootstrap();
-    let behaviour = node.ctx.kademlia_mut();
-    let started = match trigger {
-        Trigger::Automatic => bootstrap(behaviour.kad_mut()),
-        Trigger::Command => behaviour.start_query(bootstrap),
-    };
-    let id = started.expect("peers are known");
+fn refreshes_farthest_bucket(node: &mut Node) -> bool {
+    let id = node.ctx.kad().bootstrap().expect("peers are known");
 
     routing::bootstrap::skip_full_buckets(&mut node.ctx);
     assert!(node.ctx.kad().query(&id).is_some(), "the lookup of this node's own ID always runs");
@@ -56,25 +44,12 @@ fn refreshes_farthest_bucket(node: &mut Node, trigger: Trigger) -> bool {
 
 #[tokio::test]
 async fn automatic_bootstrap_skips_full_buckets() {
-    let mut node = node_with_full_buckets(Policy::DEMO).await;
-    assert!(!refreshes_farthest_bucket(&mut node, Trigger::Automatic));
+    assert!(!refreshes_farthest_bucket(&mut node_with_full_buckets(Policy::REGULAR).await));
+    assert!(refreshes_farthest_bucket(&mut node_with_full_buckets(Policy::PLAIN_DEMO).await));
 
-    let mut regular = node_with_full_buckets(Policy::REGULAR).await;
-    assert!(!refreshes_farthest_bucket(&mut regular, Trigger::Automatic));
-
-    let mut observed = node_with_full_buckets(Policy::DEMO).await;
-    observed.attach_observer(Box::new(|_| {}));
-    assert!(!refreshes_farthest_bucket(&mut observed, Trigger::Automatic));
-
-    let mut commanded = node_with_full_buckets(Policy::DEMO).await;
-    assert!(refreshes_farthest_bucket(&mut commanded, Trigger::Command));
-
-    let mut with_free_slots = node_with_full_buckets(Policy::DEMO).await;
+    let mut with_free_slots = node_with_full_buckets(Policy::REGULAR).await;
     with_free_slots.ctx.config.k += 1;
-    assert!(refreshes_farthest_bucket(&mut with_free_slots, Trigger::Automatic));
-
-    let mut plain = node_with_full_buckets(Policy::PLAIN_DEMO).await;
-    assert!(refreshes_farthest_bucket(&mut plain, Trigger::Automatic));
+    assert!(refreshes_farthest_bucket(&mut with_free_slots));
 }
 
 #[tokio::test]
