@@ -174,7 +174,7 @@ fn recording_is_identical_to_json_output() {
          kill n5\nspawn\nrestart n5\nwait 300ms\nexpect b\nclosest n5\nbe n0\nbootstrap\n",
     );
 
-    let output = run_kadscope(&["--demo=16", "--k=4", "--seed=7", "--json", "--record", &recording, &script], &[]);
+    let output = run_kadscope(&["--demo=120", "--k=4", "--seed=7", "--json", "--record", &recording, &script], &[]);
 
     assert_eq!(stderr_text(&output), "");
     let printed = stdout_text(&output);

@@ -97,5 +97,5 @@ fn empty_provider_list_of_a_firewalled_holder_proves_nothing() {
 
     provider.type_line("records");
     provider.wait_for("sent; returned none");
-    provider.wait_for("▣ sent");
+    provider.wait_for("▣ was told");
 }

@@ -238,15 +238,15 @@ fn address_to_share_is_on_the_link_of_the_peers() {
     let Some(lan) = create_lan(2) else { return };
     for line in [
         "link add nat type veth peer name host",
-        "addr add 10.0.2.15/24 dev nat",
+        "addr add 10.0.3.15/24 dev nat",
         "link set nat up",
         "link set host up",
-        "route add default via 10.0.2.2",
+        "route add default via 10.0.3.2",
     ] {
         lan.run_ip(1, &line.split(' ').collect::<Vec<_>>());
     }
     let node = Laptop::start(&lan, 1, &[]);
-    assert_eq!(node.wait_for("lan_address")["address"], "10.0.2.15");
+    assert_eq!(node.wait_for("lan_address")["address"], "10.0.3.15");
     let _mate = start_stranger(&lan, 2);
     node.wait_for_line(r#""event":"lan_address","address":"10.99.0.1""#);
 }
