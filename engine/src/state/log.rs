@@ -91,7 +91,7 @@ pub struct Log {
     dropped_queries: Vec<QueryRef>,
     entry_count: u64,
     /// The keys that have changed hands since the last handover was logged.
-    handed_keys: Vec<Key>,
+    handed_keys: VecDeque<(PeerId, Key)>,
     /// The node that is observed now.
     node: PeerId,
     /// How many nodes were selected before it.
@@ -114,7 +114,7 @@ impl Log {
             put_fingerprints: VecDeque::new(),
             dropped_queries: Vec::new(),
             entry_count: 0,
-            handed_keys: Vec::new(),
+            handed_keys: VecDeque::new(),
             node,
             selection: 0,
             earlier_queries: BTreeMap::new(),

@@ -428,7 +428,10 @@ impl Script {
 
         // A stray Enter must not start a tour that was never begun, and switch back to its node.
         if self.is_offered_tour() {
-            return self.close();
+            if !is_setting && !matches!(command, Command::Session(SessionCommand::Help { .. })) {
+                self.close();
+            }
+            return;
         }
         self.phase = Phase::Suspended(detour);
         // Fill in the caption's variables now, so that its numbers keep describing the script's query rather than a

@@ -93,7 +93,14 @@ pub(crate) fn draw_bare(canvas: &mut Canvas, area: Rect, scene: &Scene) {
     };
     legend.register(canvas, contents);
 
-    let hint = format_hint(scene, "+", "all panes");
+    // Nothing else on this screen says why it stands still.
+    let hint = if scene.ui.is_frozen() {
+        format_hint(scene, "!", "unfreeze the screen")
+    } else if scene.state.paused.is_some() {
+        format_hint(scene, "Alt-P", "resume the paused queries")
+    } else {
+        format_hint(scene, "+", "all panes")
+    };
     let width = usize::from(padded(last_row).width).saturating_sub(hint.width() + 2);
     canvas.render_widget(legend.to_line(scene, width), last_row);
     canvas.render_widget(hint.right_aligned(), padded(last_row));

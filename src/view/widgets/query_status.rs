@@ -29,6 +29,7 @@ pub(crate) fn glyph(scene: &Scene, query: &Query) -> Span<'static> {
             Span::styled(SPINNER[usize::try_from(frame).unwrap_or(0)], theme.active)
         }
         (Some(_), _) if query.is_queued_locally() => Span::styled("!", theme.active),
+        (Some(_), None) if query.outcome.unseen => Span::styled("?", theme.quiet),
         (Some(_), Some(verdict)) if verdict.code == OutcomeCode::Unseen => Span::styled("?", theme.quiet),
         (Some(_), Some(verdict)) if !verdict.is_ok() => Span::styled("✗", theme.bad),
         (Some(_), _) if !scene.state.visible_violations(query).is_empty() => Span::styled("✗", theme.bad),

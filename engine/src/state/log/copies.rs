@@ -181,7 +181,9 @@ impl State {
             self.mark_copy_as_logged(self.session.peer, key, digest, since);
         }
         if delivery == Delivery::Handover {
-            self.log.on_handed_over(key);
+            if is_news {
+                self.log.on_handed_over(from, key);
+            }
             return false;
         }
 

@@ -1,9 +1,12 @@
 //! Logs the peers that join or leave, and the values that change hands.
 
-use std::{mem, time::Duration};
+use std::time::Duration;
 
 use super::{EntryKind, Log, recent};
-use crate::dht::{Direction, Key, PeerId, Timestamp};
+use crate::{
+    dht::{Direction, Key, PeerId, Timestamp},
+    state::push_bounded,
+};
 
 /// The peers that a node meets this soon after its start, or after a snapshot, were there before.
 const DISCOVERY_TIME: Duration = Duration::from_secs(2);
@@ -76,11 +79,9 @@ impl Log {
         });
     }
 
-    /// Notes a key of the handover that is reported next.
-    pub(in crate::state) fn on_handed_over(&mut self, key: &Key) {
-        if self.handed_keys.len() < MAX_HANDED_KEYS {
-            self.handed_keys.push(key.clone());
-        }
+    /// Notes a key that has changed hands. If a comparison of versions has moved it, that is reported next.
+    pub(in crate::state) fn on_handed_over(&mut self, peer: PeerId, key: &Key) {
+        push_bounded(&mut self.handed_keys, (peer, key.clone()), MAX_HANDED_KEYS);
     }
 
     /// Logs values that a comparison of versions has moved. A large handover takes several, which share an entry.
@@ -94,7 +95,8 @@ impl Log {
             }) if *other == peer && *way == direction => Some((index, *count, keys.clone())),
             _ => None,
         });
-        let mut keys = mem::take(&mut self.handed_keys);
+        let newest_first = self.handed_keys.drain(..).rev().filter(|(other, _)| *other == peer);
+        let mut keys: Vec<Key> = newest_first.map(|(_, key)| key).take(count).collect();
         let mut total = count;
         if let Some((index, earlier_count, earlier_keys)) = earlier {
             total = total.saturating_add(earlier_count);

@@ -85,14 +85,14 @@ impl<'a> Chart<'a> {
     /// Returns whether the chart would be drawn if the Queries pane were zoomed.
     pub(super) fn fits_if_zoomed(canvas: &Canvas, scene: &Scene) -> bool {
         let is_shared = canvas.layout.arrangement == Arrangement::Stacked && !scene.ui.is_zoomed();
-        let size = room::bare_size(canvas.frame.area());
+        let size = largest_size(canvas.frame.area(), scene);
         is_shared && scene.ui.focus().is_at_prompt() && Chart::with_size(size, scene).is_some()
     }
 
     /// Returns whether the chart fits into the window only without the header, the footer and the frames.
     pub(crate) fn needs_whole_window(window: Rect, scene: &Scene) -> bool {
         Chart::with_size(room::zoomed_size(window), scene).is_none()
-            && Chart::with_size(room::bare_size(window), scene).is_some()
+            && Chart::with_size(largest_size(window, scene), scene).is_some()
     }
 
     /// Draws the chart, and returns its legend.
@@ -127,6 +127,11 @@ impl LogChart<'_> {
         let legend = leaves.draw(canvas, top, extras);
         if leaves.has_piles() { rows::legend(scene).drawn_in(canvas, bottom).merged(legend) } else { legend }
     }
+}
+
+/// Returns the size that zooming can give the chart. A recording keeps its header, which has the timeline.
+fn largest_size(window: Rect, scene: &Scene) -> Size {
+    if scene.ui.playback().is_some() { room::zoomed_size(window) } else { room::bare_size(window) }
 }
 
 /// Returns whether the user or a script has asked for another figure.

@@ -340,7 +340,7 @@ fn slide_directive_shows_caption_until_enter() {
 
 #[test]
 fn first_command_takes_enter_from_the_tour() {
-    assert_shows(&tour().screen(80, 24), "Enter tour");
+    assert!(tour().with_typed("theme dark").after(Action::Submit).ui.is_tour_offered());
     let mut world = tour().after(Action::Paste("closest tea".to_owned())).after(Action::Submit);
     world.press(crossterm::event::KeyCode::Enter);
     assert!(world.ui.active_script().is_none());

@@ -74,7 +74,7 @@ async fn headline_becomes_history_when_a_record_spreads() {
     assert_hides(&lookup(&network, "alice", Kind::Put), PREFIX);
     play_checked(&mut network, "join carol").await;
     await_history(&network, Kind::Put, "bob", "stored it").await;
-    await_history(&network, Kind::Provide, "bob", "sent").await;
+    await_history(&network, Kind::Provide, "bob", "was told").await;
 }
 
 #[tokio::test]

@@ -37,7 +37,7 @@ async fn start_with_provider() -> [NodeHarness; 3] {
 async fn provider_has_a_star_until_it_is_gone_or_withdraws() {
     let [mut alice, bob, carol] = Box::pin(start_with_provider()).await;
     assert_shows(line_with(&lookup(&carol), "@ you"), "provides it");
-    assert_shows(line_with(&lookup(&carol), &format!("▣ {}", name(&bob))), "sent");
+    assert_shows(line_with(&lookup(&carol), &format!("▣ {}", name(&bob))), "was told");
 
     alice.run_ok("providers film").await;
     assert_shows(line_with(&lookup(&alice), &format!("★ {}", name(&carol))), "provides it");

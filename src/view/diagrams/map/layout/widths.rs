@@ -46,7 +46,7 @@ const GROWTH: [(Part, usize); 17] = [
     (Part::Pile, 11),
     (Part::Leaf, 30),
     (Part::Right, 46),
-    (Part::Left, 28),
+    (Part::Left, 42),
 ];
 /// Beside piles, the responses make better use of further columns.
 const MAX_LEAF_BESIDE_PILES: usize = 9;

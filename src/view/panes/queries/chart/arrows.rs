@@ -170,8 +170,8 @@ impl<'a> Referrals<'a> {
         Self { scene, name_width, query, asked }
     }
 
-    /// Describes a response without a record. `closer` is its best referral.
-    fn describe(&self, request: &RequestReport, closer: Option<PeerId>) -> Description {
+    /// Returns the wordings for the peers that were asked because of a response, longest first.
+    fn list_followed(&self, request: &RequestReport) -> Vec<String> {
         let mut followed: Vec<String> = Vec::new();
         for (peer, _) in self.asked.iter().filter(|(_, referrer)| *referrer == Some(request.to)) {
             let name = fit_name(self.scene, peer, self.name_width);
@@ -180,25 +180,42 @@ impl<'a> Referrals<'a> {
                 followed.push(name);
             }
         }
+        let list = |shown: usize| match followed.len() - shown {
+            0 => format!("suggested {}", followed.join(", ")),
+            more => format!("suggested {} +{more}", followed[..shown].join(", ")),
+        };
+        (1..=followed.len()).rev().map(list).collect()
+    }
+
+    /// Adds a holder's referrals to its wordings. If both do not fit, the arrow's end still shows that it has the record.
+    fn extend(&self, request: &RequestReport, (outcome, wordings): Description) -> Description {
+        let followed = self.list_followed(request);
+        if followed.is_empty() || request.stage == Stage::Check {
+            return (outcome, wordings);
+        }
+        let both = followed.iter().flat_map(|list| wordings.iter().map(move |words| format!("{words}, {list}")));
+        (outcome, both.chain(followed.iter().cloned()).collect())
+    }
+
+    /// Describes a response without a record. `closer` is its best referral.
+    fn describe(&self, request: &RequestReport, closer: Option<PeerId>) -> Description {
+        let followed = self.list_followed(request);
         if !followed.is_empty() {
-            let list = |shown: usize| match followed.len() - shown {
-                0 => format!("suggested {}", followed.join(", ")),
-                more => format!("suggested {} +{more}", followed[..shown].join(", ")),
-            };
-            return (Outcome::Suggested, (1..=followed.len()).rev().map(list).collect());
+            return (Outcome::Suggested, followed);
         }
 
         let Some(closer) = closer else { return describe_empty(request.kind) };
-        let suggested = format!("suggested {}", fit_name(self.scene, &closer, self.name_width));
+        let name = fit_name(self.scene, &closer, self.name_width);
+        let suggested = format!("suggested {name}");
         if self.asked.iter().any(|(peer, _)| *peer == closer) {
-            (Outcome::Other, vec![format!("also {suggested}"), suggested])
+            (Outcome::Other, vec![format!("also {suggested}"), format!("also said {name}")])
         } else if self.query.finished.is_none()
             && self.query.store_requests == 0
             && self.query.refreshed_bucket().is_none()
         {
             (Outcome::Other, vec![suggested])
         } else if request.kind == RpcKind::FindNode {
-            describe(Outcome::Other, &["had no better lead", "had no lead"])
+            describe(Outcome::Other, &["had no better lead", "added no lead"])
         } else {
             describe_empty(request.kind)
         }
@@ -223,11 +240,13 @@ fn describe_sent(referrals: &Referrals, request: &RequestReport) -> Description 
         Response::Peers { closer } => referrals.describe(request, *closer),
         Response::Value(value) => {
             let quoted = value.as_ref().map(|value| format!("had “{}”", text::escape(value)));
-            (Outcome::Record, quoted.into_iter().chain(["had it".to_owned()]).collect())
+            referrals.extend(request, (Outcome::Record, quoted.into_iter().chain(["had it".to_owned()]).collect()))
         }
         Response::OtherValue => describe(Outcome::Other, &["had another value", "differed"]),
-        Response::Providers { count: 1, is_itself: true } => describe(Outcome::Record, &["provides it"]),
-        Response::Providers { count, .. } => describe_providers(*count),
+        Response::Providers { count: 1, is_itself: true } => {
+            referrals.extend(request, describe(Outcome::Record, &["provides it"]))
+        }
+        Response::Providers { count, .. } => referrals.extend(request, describe_providers(*count)),
         Response::Store(result) => describe_store(scene, query, request, result),
     }
 }

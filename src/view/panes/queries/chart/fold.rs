@@ -39,6 +39,8 @@ enum Form {
     Results,
     /// Also the referrals that led to them.
     Path,
+    /// All arrows, but not the requests that were not needed.
+    Arrows,
     Full,
     /// The hops are a blank line apart.
     Spaced,
@@ -105,7 +107,7 @@ fn choose_forms(leaves: &Leaves, groups: &[Group], height: usize) -> Vec<Form> {
     let room = height + 1;
     let later: usize = (0..newest).map(|index| rows(index, Form::Full)).sum();
     let earlier_title = if newest + 1 < groups.len() { 2 } else { 0 };
-    let candidates = [(Form::Spaced, earlier_title), (Form::Full, 0), (Form::Path, 0)];
+    let candidates = [(Form::Spaced, earlier_title), (Form::Full, 0), (Form::Arrows, 0), (Form::Path, 0)];
     let fitting = candidates.into_iter().find(|(form, reserved)| later + rows(newest, *form) + reserved <= room);
     forms[newest] = fitting.map_or(Form::Results, |(form, _)| form);
 
@@ -151,11 +153,11 @@ fn rows_of<'g>(leaves: &Leaves, group: &'g Group, form: Form, limit: usize) -> V
     let least = match form {
         Form::Results => Importance::Result,
         Form::Path => Importance::Path,
-        Form::Full | Form::Spaced => Importance::DeadEnd,
+        Form::Arrows | Form::Full | Form::Spaced => Importance::DeadEnd,
     };
     let mut arrows: Vec<&Arrow> = group.arrows.iter().filter(|arrow| arrow.importance >= least).collect();
     arrows.drain(..arrows.len().saturating_sub(limit - 1));
-    let has_cut_off_row = form > Form::Results && group.cut_off.count > 0;
+    let has_cut_off_row = !matches!(form, Form::Results | Form::Arrows) && group.cut_off.count > 0;
 
     let mut rows = vec![Row::Title(group, None, count_folded(group, &arrows, has_cut_off_row))];
     let mut stage = arrows.first().and_then(|arrow| arrow.stage);

@@ -195,9 +195,7 @@ impl<'a> Painter<'a> {
         };
         let before_age = self.leaves.width() - text::width("10 min ago") - 2 * INDENT;
         let room = marks.and_then(|marks| fold::room_before(self.leaves, marks)).unwrap_or(before_age);
-        let before_lifelines = self.leaves.lanes().first().map_or(0, |lane| lane.x().saturating_sub(INDENT + 1));
-        let fits = |title: &&String| text::width(title) + text::width(&suffix) <= before_lifelines.min(room);
-        let title = group.titles.iter().find(fits).cloned().unwrap_or_else(|| choose(&group.titles, room));
+        let title = choose(&group.titles, room);
         let suffix = text::truncate(&suffix, room - text::width(&title)).into_owned();
         // The last blank keeps the title from touching a lifeline that it runs across.
         let spans = [

@@ -304,11 +304,11 @@ fn readme_commands_show_every_holder_by_name_in_a_small_window() {
 fn tour_offers_to_start_over_only_if_its_own_key_is_stored() {
     let mut session = start_tour("200", "43");
     session.run("put color blue", "put color: acknowledged");
-    session.type_keys(key::ENTER);
+    session.type_line("tour");
     session.wait_for_wrapped(FIRST_CAPTION);
 
     session.run("put greeting hello", "put greeting: acknowledged");
-    session.type_keys(key::ENTER);
+    session.type_line("tour");
     session.wait_for("You have already stored the tour's key");
     session.wait_for("press Enter to start over");
     session.type_keys(key::ENTER);
@@ -334,7 +334,8 @@ fn tour_can_be_played_after_the_commands_of_the_readme() {
     let mut session = start_tour("200", "43");
     session.type_keys("put color blue\rbe far:1\rget color\r");
     session.wait_for("get color: blue (found at 4 peers");
-    session.run("", "n0>  press Enter to continue");
+    session.type_line("be n0");
+    session.run("tour", "n0>  press Enter to continue");
     session.wait_for("◂ your hash");
     assert_eq!(play_tour(session, |_, _| {}).captions, CAPTIONS);
 }

@@ -192,3 +192,13 @@ fn query_about_another_key_is_only_a_title_that_opens_it() {
     let title = frame.find_all("✓ put color")[0];
     assert_eq!(frame.drawn.click_target_at(title.x, title.y), Some(&ClickTarget::Lookup(QUERY, None)));
 }
+
+#[test]
+fn holder_names_the_peers_that_were_asked_because_of_it() {
+    let mut world = with_query(demo_network_with_k(200, 4));
+    world.send(80.0, 1, RpcKind::GetValue, id(1), ASKED);
+    world.send(80.1, 1, RpcKind::GetValue, id(1), answered(vec![id(150)]));
+    world.apply(80.1, NodeEvent::RecordFound { query: QUERY, peer: Some(id(1)), value: b"blue".to_vec() });
+    world.send(80.1, 1, RpcKind::GetValue, id(150), ASKED);
+    assert_shows(line_with(&pane(&world, 250, 70), "suggested n150"), "n1 had");
+}

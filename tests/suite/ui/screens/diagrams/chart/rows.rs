@@ -15,6 +15,8 @@ use super::{
 fn handover_of_another_key_is_only_a_title() {
     let mut world = with_peers(2);
     put(&mut world, 20.0, 1, 1);
+    // A repair is followed by no exchange.
+    world.apply(30.0, Event::RecordHandedOver { key: Key::new("size"), peer: id(2) });
     world.apply(40.0, Event::RecordHandedOver { key: Key::new("color"), peer: id(2) });
     world.apply(40.0, Event::ValuesExchanged { peer: id(2), direction: Direction::Out, count: 1 });
     assert_shows(&pane(&world, 160, 45), "user2 got it");
