@@ -1,6 +1,6 @@
 //! Tests that need a whole node.
 
-use libp2p::{identity::Keypair, kad};
+use libp2p::identity::Keypair;
 
 use super::*;
 use crate::dht::Position;
