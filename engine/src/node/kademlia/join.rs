@@ -134,6 +134,9 @@ impl Kademlia {
         if !is_typed && !self.joins.running.is_empty() {
             return;
         }
+        if is_typed {
+            self.joins.retry_count = 0;
+        }
         self.emit(Event::QueryStarted { id, kind: Kind::Bootstrap, key, known });
         let stage = Stage::OwnId(self.start_join_lookup(id, self.local_peer_id));
         let plan = JoinPlan::new(Position::from_peer(&self.local_peer_id), self.joins.k.get());
@@ -218,7 +221,9 @@ impl Kademlia {
 
     fn end_join(&mut self, join: &Join, timed_out: bool) {
         let has_failed = timed_out || join.plan.has_failed();
-        if has_failed && self.joins.retry_count < MAX_RETRIES {
+        // In an exercise, only commands change the routing tables.
+        let may_retry = self.joins.turns.is_none() && self.joins.retry_count < MAX_RETRIES;
+        if has_failed && may_retry {
             self.joins.retry_count += 1;
             // With an empty table, kad bootstraps as soon as it has a peer.
             let _ = self.tap.bootstrap();
