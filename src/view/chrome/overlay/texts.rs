@@ -87,7 +87,7 @@ pub(super) fn join() -> Explanation {
     Explanation {
         title: "Reading a join",
         answer: Answer::new(
-            "Each line is a bucket of your routing table, below the nodes that belong into it.",
+            "Each line is a bucket of your routing table, below the nodes that belong in it.",
             "A peer that your node reaches takes a free slot of its bucket.",
         ),
         notes: vec![

@@ -86,6 +86,7 @@ impl<'a> JoinChart<'a> {
         let requests = pluralize(query.requests as usize, "request");
         let added = if join.added.is_empty() { "no peer".to_owned() } else { format_peer_count(join.added.len()) };
         let headline = match (query.finished, query.lookup()) {
+            (None, _) if query.requests == 0 => "Joining: no request has been sent yet.".to_owned(),
             (None, _) => format!("Joining: so far, {requests} added {added}."),
             (Some(_), Some(lookup)) if !query.is_successful() => {
                 let sentences = narration::sentences(scene, query, lookup).into_iter().take(1);
@@ -141,6 +142,7 @@ impl<'a> JoinChart<'a> {
             ArrowEnd::Failed => ("─", theme.accent, Some(Span::styled("×", theme.bad))),
             ArrowEnd::InTable => ("─", theme.accent, Some(Span::styled("●", theme.good))),
             ArrowEnd::NotKept => ("─", theme.accent, Some(Span::styled("○", theme.quiet))),
+            ArrowEnd::EmptyBucket => ("─", theme.accent, None),
         };
         let line = Span::styled(format!("◀{}●", dash.repeat(from - to - 2)), style);
         (to + usize::from(end.is_none()), end.into_iter().chain([line]).collect())

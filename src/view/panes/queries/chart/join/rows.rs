@@ -48,6 +48,7 @@ pub(super) enum ArrowEnd {
     Failed,
     InTable,
     NotKept,
+    EmptyBucket,
 }
 
 pub(super) struct JoinStory<'a> {
@@ -98,7 +99,7 @@ impl<'a> JoinStory<'a> {
     pub(super) fn rows(&self, height: usize) -> Vec<JoinRow> {
         let buckets = &self.join.buckets;
         let room = height.saturating_sub(2);
-        let for_buckets = room.saturating_sub(self.hops.len()).max(room / 2);
+        let for_buckets = room.saturating_sub(self.describe_hops(self.hops.len()).len()).max(room / 2);
         let folded_buckets = (buckets.len() + 1).saturating_sub(for_buckets).min(buckets.len());
         let (folded, single) = buckets.split_at(if folded_buckets > 1 { folded_buckets } else { 0 });
         let mut refreshes = Vec::from_iter((!folded.is_empty()).then(|| self.describe_refresh(folded)));
@@ -107,9 +108,6 @@ impl<'a> JoinStory<'a> {
         let room = room.saturating_sub(refreshes.len());
         let mut foldings = (0..=self.hops.len()).map(|count| self.describe_hops(count));
         let mut hops = foldings.find(|rows| rows.len() <= room).unwrap_or_default();
-        if hops.len() < room {
-            hops.extend(self.describe_cut_off());
-        }
         if hops.len() < room {
             hops.push(JoinRow::default());
         }
@@ -141,7 +139,7 @@ impl<'a> JoinStory<'a> {
         ]
     }
 
-    /// Returns a row for each of the first `folded_count` hops, and for each request of the others.
+    /// Returns a row for each of the first `folded_count` hops, for each request of the others, and for the rest.
     fn describe_hops(&self, folded_count: usize) -> Vec<JoinRow> {
         let mut rows = Vec::new();
         for (index, hop) in self.hops.iter().enumerate() {
@@ -157,6 +155,7 @@ impl<'a> JoinStory<'a> {
                 rows[start].labels.push(Span::raw(format!("  hop {number}")));
             }
         }
+        rows.extend(self.describe_cut_off());
         rows
     }
 
@@ -184,7 +183,7 @@ impl<'a> JoinStory<'a> {
             0 => vec![String::new()],
             _ => vec![
                 format!(", and {others} more {} asked", inflect(others, "was", "were")),
-                format!(", and {others} more asked"),
+                format!(" ({others} more asked)"),
             ],
         };
         let mut wordings = Vec::new();
@@ -199,12 +198,29 @@ impl<'a> JoinStory<'a> {
         JoinRow { labels: Vec::new(), arrow: Some(BucketArrow { cpl, name: Some(name), end }), wordings }
     }
 
+    /// Counts the requests for the own ID that have no arrow. Connecting is enough to add their recipients.
     fn describe_cut_off(&self) -> Option<JoinRow> {
-        let count = self.requests.iter().filter(|(request, _)| request.bucket.is_none() && !has_arrow(request)).count();
-        let wordings =
-            [format!("{count} more {} not needed", inflect(count, "was", "were")), format!("{count} not needed")];
-        let wordings = wordings.map(|words| Line::styled(words, self.scene.theme.quiet)).into();
+        let is_cut_off = |request: &RequestReport| request.bucket.is_none() && !has_arrow(request);
+        let count = self.requests.iter().filter(|(request, _)| is_cut_off(request)).count();
+        let sentence = format!("{count} more {} not needed", inflect(count, "was", "were"));
+        let names = self.name_added(is_cut_off);
+        let with_names = (!names.is_empty()).then(|| format!("{sentence}, but added {}", names.join(", ")));
+        let wordings = with_names.into_iter().chain([sentence, format!("{count} not needed")]);
+        let wordings = wordings.map(|words| Line::styled(words, self.scene.theme.quiet)).collect();
         (count > 0).then(|| JoinRow { wordings, ..JoinRow::default() })
+    }
+
+    /// Names the peers that some of the requests have added. A refresh also meets peers of other buckets.
+    fn name_added(&self, is_counted: impl Fn(&RequestReport) -> bool) -> Vec<String> {
+        let state = self.scene.state;
+        let added = self.requests.iter().filter(|(request, has_added)| *has_added && is_counted(request));
+        added
+            .map(|(request, _)| {
+                let name = fit_name(self.scene, &request.to, NAME_WIDTH);
+                let cpl = state.peers.position(&request.to).common_prefix(&state.position);
+                if request.bucket.is_some_and(|bucket| bucket != cpl) { format!("{name} to #{cpl}") } else { name }
+            })
+            .collect()
     }
 
     /// Describes one bucket, or several in a row. There is at least one.
@@ -229,7 +245,7 @@ impl<'a> JoinStory<'a> {
         } else if self.table.iter().any(is_in_bucket) {
             ArrowEnd::InTable
         } else {
-            ArrowEnd::NotKept
+            ArrowEnd::EmptyBucket
         };
         let wordings = self.summarize(|request| buckets.iter().any(|bucket| request.bucket == Some(bucket.cpl)));
         JoinRow { labels: vec![label], arrow: Some(BucketArrow { cpl, name: None, end }), wordings }
@@ -238,21 +254,22 @@ impl<'a> JoinStory<'a> {
     /// Counts some of the requests, and says whom they have added.
     fn summarize(&self, is_counted: impl Fn(&RequestReport) -> bool) -> Vec<Line<'static>> {
         let theme = self.scene.theme;
-        let requests: Vec<&(RequestReport, bool)> =
-            self.requests.iter().filter(|(request, _)| is_counted(request)).collect();
-        let added = requests.iter().filter(|(_, has_added)| *has_added);
-        let names: Vec<String> = added.map(|(request, _)| fit_name(self.scene, &request.to, NAME_WIDTH)).collect();
-        let failed = requests.iter().filter(|(request, _)| matches!(request.response, Response::Failed(_))).count();
-
-        let mut results = Vec::new();
-        if names.is_empty() {
-            results.extend(["added no peer", "added 0"].map(|words| Span::styled(words, theme.quiet)));
-        } else {
-            let list = (names.len() <= MAX_NAMED).then(|| names.join(", "));
-            let objects = list.into_iter().chain([format_peer_count(names.len()), names.len().to_string()]);
-            results.extend(objects.map(|object| Span::styled(format!("added {object}"), theme.good)));
+        let requests: Vec<&RequestReport> =
+            self.requests.iter().map(|(request, _)| request).filter(|request| is_counted(request)).collect();
+        if requests.is_empty() {
+            return Vec::new();
         }
-        let count = Span::styled(format!("{} ", pluralize(requests.len(), "request")), theme.quiet);
+        let names = self.name_added(is_counted);
+        let failed = requests.iter().filter(|request| matches!(request.response, Response::Failed(_))).count();
+
+        let list = (1..=MAX_NAMED).contains(&names.len()).then(|| format!(" added {}", names.join(", ")));
+        let (peers, style) = match names.len() {
+            0 => ("no peer".to_owned(), theme.quiet),
+            count => (format_peer_count(count), theme.good),
+        };
+        let results = list.into_iter().chain([format!(" added {peers}"), format!(", {} new", names.len())]);
+        let results: Vec<Span> = results.map(|words| Span::styled(words, style)).collect();
+        let count = Span::styled(pluralize(requests.len(), "request"), theme.quiet);
         let failures = (failed > 0).then(|| Span::styled(format!(", {failed} failed"), theme.bad));
         let mut wordings = Vec::new();
         for failures in [failures, None] {
