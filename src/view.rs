@@ -98,6 +98,7 @@ const LONG_NOTICE_BELOW_CAPTION: u16 = 2;
 /// Draws the whole screen.
 pub fn draw(frame: &mut Frame, scene: &Scene) -> FrameInfo {
     let window = frame.area();
+    let scene = &picture::with_chart(scene, window);
     let layout = choose_layout(window, scene);
     let mut canvas = Canvas::new(frame, layout);
     draw_main_screen(&mut canvas, window, scene);

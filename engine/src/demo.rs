@@ -12,6 +12,8 @@ mod attack;
 mod churn;
 mod commands;
 mod expiry;
+mod follower;
+mod handover;
 mod ids;
 mod inspect;
 mod keys;
@@ -58,7 +60,7 @@ use crate::{
 use churn::Churn;
 use inspect::InspectedNode;
 use memory::Footprint;
-use oracle::{LastTarget, ObservedNode};
+use oracle::ObservedNode;
 use plan::Plan;
 use sleeping::SleepState;
 use statistics::{ClockReading, RefreshTimer, StatisticsCollector};
@@ -240,6 +242,7 @@ pub async fn run(
             }
             () = network.refresh.wait() => network.refresh.publish(),
             Some(event) = network.pending_events.recv() => network.observed.emit(event),
+            Some(newcomer) = network.joined_nodes.recv() => network.hand_over_to(newcomer),
             event = network.sleep.next_event() => network.on_sleep_event(event).await,
             failure = network.supervisor.next_failure() => network.on_node_failure(failure).await,
             () = sleep_until(network.churn.next_departure()), if network.churn.is_enabled() => {
@@ -284,7 +287,8 @@ struct Network {
     observed: ObservedNode,
     pending_switch: Option<PendingSwitch>,
     inspected: InspectedNode,
-    last_target: LastTarget,
+    /// The nodes with chosen IDs that have finished a bootstrap.
+    joined_nodes: mpsc::UnboundedReceiver<NodeIndex>,
     churn: Churn,
     /// The nodes that lie.
     plot: LiarSet,
@@ -305,7 +309,9 @@ impl Network {
         let observed = ObservedNode::new(NodeIndex::FIRST, observers.observer_of(&config.session_info()));
         let (events_tx, pending_events) = mpsc::unbounded_channel();
         let clock = ClockReading { instant: Instant::now(), timestamp: observers.now() };
-        let statistics = StatisticsCollector::new(demo.clone(), events_tx, plan.paths.clone(), clock);
+        let (joined_tx, joined_nodes) = mpsc::unbounded_channel();
+        let statistics =
+            StatisticsCollector::new(demo.clone(), events_tx, joined_tx, config.node.k, plan.paths.clone(), clock);
         let plot = LiarSet::default();
 
         Self {
@@ -314,7 +320,7 @@ impl Network {
             refresh: RefreshTimer::new(statistics.clone()),
             statistics,
             pending_events,
-            last_target: LastTarget::default(),
+            joined_nodes,
             churn: Churn::new(config.seed),
             rng: fastrand::Rng::with_seed(config.seed.rotate_left(17)),
             join_queue: VecDeque::new(),

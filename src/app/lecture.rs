@@ -297,6 +297,12 @@ impl Presenter {
                 // The event puts the caption into the recording, if there is one.
                 self.commands.hub.emit(Event::Caption(caption.into()));
             }
+            // The chart shows what has happened during a `wait`. Other figures show only the moment that is waited out.
+            let wait = self.display.with_scene(&self.ui, |scene| scene.ui.active_script()?.remaining_wait(scene.now));
+            if let Some(remaining) = wait.filter(|_| self.ui.asks_for_chart()) {
+                sleep(remaining).await;
+                self.receive_updates().await;
+            }
             self.display.with_scene(&self.ui, |scene| page.add(scene, follows_command));
             if page.is_too_long() || self.ui.active_script().is_none_or(Script::is_at_end) {
                 return Ok(page);

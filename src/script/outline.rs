@@ -23,6 +23,7 @@ use kadscope_engine::{
 const MAX_WAIT: Duration = Duration::from_secs(60);
 
 const DIRECTIVES: [&str; 3] = ["slide", "no-steps", "show"];
+const CHART: &str = "chart";
 
 /// A parsed script.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
@@ -56,6 +57,10 @@ pub struct Cue {
     pub spotlight: Option<Spotlight>,
     /// The figure that the previous command has changed. Without a spotlight, it stays until a query starts.
     pub inherited_figure: Option<Spotlight>,
+    /// Whether the chart takes the place of the spotlight where it fits, as set by `#! show chart`.
+    pub shows_chart: bool,
+    /// Whether the previous command has had the chart. Like a figure, that stays until a query starts.
+    pub inherits_chart: bool,
     /// Whether the query runs to completion without pausing, as set by `#! no-steps`.
     pub skips_steps: bool,
     /// The `expect` lines below the command.
@@ -73,6 +78,8 @@ impl Cue {
             kind,
             spotlight: None,
             inherited_figure: None,
+            shows_chart: false,
+            inherits_chart: false,
             skips_steps: false,
             expectations: Vec::new(),
             ids: None,
@@ -124,6 +131,10 @@ impl Cue {
 
     pub fn spotlight_before_query(&self) -> Option<Spotlight> {
         self.spotlight.or(self.inherited_figure)
+    }
+
+    pub fn has_chart_before_query(&self) -> bool {
+        self.shows_chart || (self.inherits_chart && self.spotlight.is_none())
     }
 
     pub fn is_slide(&self) -> bool {
@@ -273,10 +284,14 @@ impl Parser {
             }
             ["no-steps"] => self.pending.skips_steps = true,
             ["show", name] => {
-                let spotlight =
-                    Spotlight::from_name(name).ok_or_else(|| unknown_word("view", name, Spotlight::VARIANTS))?;
                 let slide = if self.follows_slide { self.outline.cues.last_mut() } else { None };
-                slide.unwrap_or(&mut self.pending).spotlight = Some(spotlight);
+                let cue = slide.unwrap_or(&mut self.pending);
+                if name.eq_ignore_ascii_case(CHART) {
+                    cue.shows_chart = true;
+                } else {
+                    let unknown = || unknown_word("view", name, &[Spotlight::VARIANTS, &[CHART]].concat());
+                    cue.spotlight = Some(Spotlight::from_name(name).ok_or_else(unknown)?);
+                }
             }
             ["show", ..] => return Err("ignoring `#! show`, which takes one name, as in `#! show buckets`".to_owned()),
             [name @ ("slide" | "no-steps"), ..] => {
@@ -293,6 +308,7 @@ impl Parser {
     fn finish_cue(&mut self, kind: CueKind, line: &str) {
         let mut cue = mem::replace(&mut self.pending, Cue::new(CueKind::End));
         cue.inherited_figure = self.outline.cues.last().and_then(Cue::changed_figure);
+        cue.inherits_chart = self.outline.cues.last().is_some_and(|last| last.shows_chart && !last.line.is_empty());
         cue.paragraphs.retain(|paragraph| !paragraph.is_empty());
         let captions = cue.paragraphs.iter().cloned().map(ScriptLine::Caption);
         self.outline.lines.splice(self.caption_start..self.caption_start, captions);

@@ -83,6 +83,11 @@ impl Ui {
         if is_browsing { None } else { self.active_script()?.figure(state) }
     }
 
+    /// Returns whether the current caption asks for the chart, and the user is not looking at anything else.
+    pub fn asks_for_chart(&self) -> bool {
+        self.navigation.focus.is_at_prompt() && self.active_script().is_some_and(Script::asks_for_chart)
+    }
+
     /// Returns the query that the caption of the tour or a lesson describes, even if the user has run others since.
     pub(super) fn described_query<'a>(&self, state: &'a State) -> Option<&'a Query> {
         let script = self.active_script()?;
@@ -363,7 +368,14 @@ impl Ui {
         if !is_steppable && !answers_quiz && script.expectations(script.cue_index()).is_empty() {
             script.advance();
             script.delay_next_lesson(self.now);
+            let is_listing = matches!(command, Command::Session(SessionCommand::Show(_)));
+            let (spotlight, shows_chart) = script.current_cue().map_or_default(|cue| (cue.spotlight, cue.shows_chart));
             let effect = self.execute_for_audience(line, command, state, demo);
+            // A listing stays for the next caption, unless that asks for something which it would cover.
+            let is_covered = |spotlight: Spotlight| spotlight.is_figure() || self.top_page().is_some();
+            if is_listing && (shows_chart || spotlight.is_some_and(is_covered)) {
+                self.navigation.reveal_queries_pane();
+            }
             // Focus the prompt even if the command opened the help or the log, so that Enter continues the script.
             self.navigation.focus = Focus::Prompt;
             return effect;

@@ -5,6 +5,8 @@ mod session;
 
 use std::time::{Duration, SystemTime};
 
+use ratatui::layout::Size;
+
 use super::theme::Theme;
 use crate::script::guess::Guess;
 use crate::ui::{Spotlight, Ui};
@@ -22,6 +24,8 @@ use kadscope_engine::{
 };
 
 const NODES_PER_STEP: usize = 4;
+/// With a longer record TTL, a countdown for each copy would barely move.
+const MAX_COUNTED_TTL: Duration = Duration::from_hours(1);
 /// An older time of day could be taken for today's.
 const MAX_AGE_FOR_CLOCK: Duration = Duration::from_hours(12);
 
@@ -36,6 +40,8 @@ pub struct Scene<'a> {
     pub(super) hides: Hidden,
     /// The panes or the figure that a caption refers to.
     pub(super) spotlight: Option<Spotlight>,
+    /// The size for which the chart below a caption is laid out, if the caption has one.
+    pub(super) chart_size: Option<Size>,
     /// Whether every peer is shown with its ID, even if its name could stand alone.
     pub(super) shows_ids: bool,
     /// Whether a sentence lists a lookup's closest peers, because the tree below it brackets others.
@@ -54,6 +60,7 @@ impl<'a> Scene<'a> {
             now,
             hides: Hidden::new(state, demo, ui),
             spotlight: ui.spotlight(state),
+            chart_size: None,
             shows_ids: false,
             names_closest: false,
             is_text_capture: false,
@@ -63,6 +70,11 @@ impl<'a> Scene<'a> {
     /// Returns the scene for a part of the screen in which the user looks up IDs, such as a page.
     pub(super) fn with_ids(&self) -> Self {
         Self { shows_ids: true, ..*self }
+    }
+
+    /// Returns whether each copy is shown with the time that it has left.
+    pub(super) fn counts_down(&self) -> bool {
+        self.knows_all_nodes() && self.state.session.record_ttl <= MAX_COUNTED_TTL
     }
 
     pub(super) fn shows_color(&self) -> bool {

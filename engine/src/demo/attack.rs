@@ -19,7 +19,7 @@ use super::{
 use crate::{
     command::{PlainKey, format_key},
     dht::{Distance, Position},
-    event::{Event, NodeIndex, NodeRoles},
+    event::{CopyCause, Event, NodeIndex, NodeRoles},
     format::pluralize,
     node,
     state::{
@@ -192,7 +192,10 @@ impl Network {
     /// Assigns roles to the nodes. Call [`emit_roles`](Self::emit_roles) once those nodes are running.
     pub(super) fn set_roles(&self, roles: NodeRoles) {
         let roles = Arc::new(roles);
-        self.demo.send_modify(|demo| demo.set_roles(&roles));
+        self.demo.send_modify(|demo| {
+            demo.set_roles(&roles);
+            self.statistics.report_copies(|follower, now| follower.explain(demo, CopyCause::Role, now));
+        });
 
         let demo = self.demo.borrow();
         let attackers = roles.liars.iter().copied().chain(demo.sybils());

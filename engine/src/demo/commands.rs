@@ -309,11 +309,7 @@ impl Network {
             return Err(format!("kill: {skipped} {verb} not running"));
         }
         // Stopping takes a moment per node. A quiz that follows must not count the nodes when only some have stopped.
-        self.demo.send_modify(|demo| {
-            for &node_index in &alive {
-                demo.set_state(node_index, new_life);
-            }
-        });
+        self.mark_stopped(&alive, new_life);
         for &node_index in &alive {
             self.stop_node(node_index, new_life).await;
         }
@@ -339,12 +335,21 @@ impl Network {
         )
     }
 
+    fn mark_stopped(&self, node_indices: &[NodeIndex], new_life: LifecycleState) {
+        self.demo.send_modify(|demo| {
+            for &node_index in node_indices {
+                demo.set_state(node_index, new_life);
+            }
+            self.statistics.report_copies(|follower, now| follower.on_stopped(demo, now));
+        });
+    }
+
     /// Stops a node, or cleans up after one that has failed.
     pub(super) async fn stop_node(&mut self, node_index: NodeIndex, new_life: LifecycleState) {
         if new_life == LifecycleState::Silent {
             self.plan.paths.mute(&self.plan.address(node_index));
         }
-        self.demo.send_modify(|demo| demo.set_state(node_index, new_life));
+        self.mark_stopped(&[node_index], new_life);
         self.statistics.expiry.lock().remove_node(node_index);
         self.supervisor.kill(node_index).await;
         self.discard_saved_state(node_index);

@@ -15,7 +15,7 @@ use std::{
 use parking_lot::Mutex;
 use tokio::{sync::watch, task::JoinSet, time::sleep};
 
-use super::Network;
+use super::{Network, follower::Target, statistics::StatisticsCollector};
 use crate::{
     dht::{Cause, Key, Kind, NodeEvent, PeerId, Phase, QueryId, Rpc, RpcKind},
     event::{Event, GroundTruth, LyingPeers, NodeIndex, RecordKind},
@@ -31,16 +31,6 @@ use crate::{
 const ARRIVAL_TIMEOUT: Duration = Duration::from_secs(1);
 /// How often to check whether an `ADD_PROVIDER` has arrived.
 const ARRIVAL_CHECK_INTERVAL: Duration = Duration::from_millis(5);
-
-/// The key of a query, and the kind of record that the query is about.
-#[derive(Clone)]
-pub(super) struct Target {
-    pub(super) holding: RecordKind,
-    pub(super) key: Key,
-}
-
-/// The target of the last query that a command started on any node. Automatic queries do not change it.
-pub(super) type LastTarget = Arc<Mutex<Option<Target>>>;
 
 /// A handle to the observed node's observer, which the node and the network share.
 #[derive(Clone)]
@@ -82,7 +72,7 @@ impl Network {
         let observer = GroundTruthObserver {
             observed: self.observed.clone(),
             demo: self.demo.clone(),
-            last_target: Arc::clone(&self.last_target),
+            statistics: self.statistics.clone(),
             local_peer: self.plan.peer(node_index),
             k: self.plan.config.node.k,
             queries: HashMap::new(),
@@ -96,7 +86,7 @@ impl Network {
 struct GroundTruthObserver {
     observed: ObservedNode,
     demo: watch::Sender<DemoNetwork>,
-    last_target: LastTarget,
+    statistics: StatisticsCollector,
     local_peer: PeerId,
     k: usize,
     queries: HashMap<QueryId, TrackedQuery>,
@@ -155,7 +145,9 @@ impl Observer for GroundTruthObserver {
         match &event {
             Event::Node(NodeEvent::QueryStarted { query, kind, key, cause, .. }) if *kind != Kind::Bootstrap => {
                 if matches!(cause, Cause::Command(_)) {
-                    *self.last_target.lock() = Some(Target { holding: RecordKind::for_query(*kind), key: key.clone() });
+                    let target = Target { holding: RecordKind::for_query(*kind), key: key.clone() };
+                    let demo = self.demo.borrow();
+                    self.statistics.report_copies(|follower, now| follower.follow(&demo, target, now));
                 }
                 self.queries.insert(*query, TrackedQuery::new(*kind, key.clone()));
             }

@@ -2,7 +2,7 @@
 
 use std::collections::HashSet;
 
-use super::{Network, oracle::Target};
+use super::{Network, follower::Target};
 use crate::{
     command::{KeySelector, NodeSelector, format_key},
     dht::{IdSpace, Key, short_id, truncate_chars},
@@ -145,7 +145,7 @@ impl Network {
     fn target_of(&self, key: Option<&Key>) -> Option<Target> {
         match key {
             Some(key) => Some(Target { holding: self.infer_holding(key), key: key.clone() }),
-            None => self.last_target.lock().clone(),
+            None => self.statistics.follower.lock().target().cloned(),
         }
     }
 

@@ -17,10 +17,13 @@ use tokio::{
     time::{Instant, sleep_until},
 };
 
-use super::expiry::{ExpiryQueue, RecordAtNode};
+use super::{
+    expiry::{ExpiryQueue, RecordAtNode},
+    follower::Follower,
+};
 use crate::{
     dht::{Failure, Key, Mode, NodeEvent, RemovalReason, Timestamp, strip_peer_id},
-    event::{Event, NodeIndex, RecordKind},
+    event::{CopyCause, CopyChanges, Event, NodeIndex, RecordKind},
     node::{Statistic, StatisticsSink, link::Paths},
     state::{DemoNetwork, demo::LifecycleState},
 };
@@ -31,11 +34,15 @@ const REFRESH_INTERVAL: Duration = Duration::from_millis(100);
 #[derive(Clone)]
 pub(super) struct StatisticsCollector {
     demo: watch::Sender<DemoNetwork>,
-    /// Carries events about started nodes, and about guests that join or leave.
+    /// Carries events about started nodes, changed copies, and guests that join or leave.
     events_tx: mpsc::UnboundedSender<Event>,
+    joined_tx: mpsc::UnboundedSender<NodeIndex>,
     /// Notified whenever a statistic arrives.
     changed: Arc<Notify>,
     pub(super) expiry: Arc<Mutex<ExpiryQueue>>,
+    /// Whoever needs both must lock `demo` first.
+    pub(super) follower: Arc<Mutex<Follower>>,
+    k: usize,
     paths: Paths,
     clock: ClockReading,
 }
@@ -71,10 +78,29 @@ impl StatisticsCollector {
     pub(super) fn new(
         demo: watch::Sender<DemoNetwork>,
         events_tx: mpsc::UnboundedSender<Event>,
+        joined_tx: mpsc::UnboundedSender<NodeIndex>,
+        k: usize,
         paths: Paths,
         clock: ClockReading,
     ) -> Self {
-        Self { demo, events_tx, changed: Arc::default(), expiry: Arc::default(), paths, clock }
+        Self {
+            demo,
+            events_tx,
+            joined_tx,
+            changed: Arc::default(),
+            expiry: Arc::default(),
+            follower: Arc::default(),
+            k,
+            paths,
+            clock,
+        }
+    }
+
+    /// Tells the follower of a change, and emits what it reports. `demo` must be locked, which keeps reports in order.
+    pub(super) fn report_copies(&self, tell: impl FnOnce(&mut Follower, Timestamp) -> Option<CopyChanges>) {
+        if let Some(changes) = tell(&mut self.follower.lock(), self.clock.now()) {
+            let _ = self.events_tx.send(Event::CopiesChanged(Box::new(changes)));
+        }
     }
 
     /// Creates the sink for a node's statistics. The sink sends a message on `ready_tx` when the node is ready.
@@ -143,12 +169,16 @@ impl RefreshTimer {
         self.deadline = None;
         let expired = self.statistics.expiry.lock().take_expired(Instant::now());
         self.statistics.demo.send_modify(|demo| {
+            if expired.is_empty() {
+                return;
+            }
             for RecordAtNode { node_index, provider, key } in expired {
                 match provider {
                     Some(provider) => demo.set_provider_holder(node_index, &key, provider, false),
                     None => demo.set_holder(node_index, RecordKind::Value, &key, false),
                 }
             }
+            self.statistics.report_copies(|follower, now| follower.explain(demo, CopyCause::Expiry, now));
         });
     }
 }
@@ -165,17 +195,26 @@ fn apply_statistic(
         Statistic::Ready if demo.nodes[node_index].state == LifecycleState::Running => {}
         Statistic::Ready => {
             demo.set_state(node_index, LifecycleState::Running);
+            collector.report_copies(|follower, _| follower.on_started(demo, node_index, collector.k));
             return Some(Event::NodeStarted {
                 name: node_index.to_string(),
                 peer: demo.nodes[node_index].peer,
                 decimal: demo.has_decimal_ids,
             });
         }
+        Statistic::Joined if demo.ids.is_some() => _ = collector.joined_tx.send(node_index),
+        Statistic::Joined => {}
         Statistic::Mode(mode) => demo.nodes[node_index].is_client = mode == Mode::Client,
         Statistic::Connections(count) => demo.nodes[node_index].connection_count = count,
         Statistic::Table(entries) => demo.nodes[node_index].table_size = entries,
         Statistic::RequestReceived => demo.nodes[node_index].requests_served += 1,
-        Statistic::Store(event) => apply_store_event(demo, collector, node_index, &event),
+        Statistic::Sending { query, is_typed, key, to } => {
+            collector.follower.lock().on_sending((demo.nodes[node_index].peer, to), query, &key, is_typed);
+        }
+        Statistic::Store(event) => {
+            apply_store_event(demo, collector, node_index, &event);
+            collector.report_copies(|follower, now| follower.on_store_event(demo, node_index, &event, now));
+        }
         Statistic::PeerConnected { peer, address } => {
             let address = strip_peer_id(address);
             let is_guest = demo.index_of(&peer).is_none();
@@ -234,6 +273,8 @@ fn apply_store_event(
         }
         NodeEvent::ProviderAdded(record) => {
             demo.on_provider_record(node_index, &record.key, record.peer, true, collector.clock.now());
+            let expires_at = record.expires_in.map(|remaining| collector.clock.now().after(remaining));
+            demo.set_provider_expiry(node_index, &record.key, record.peer, expires_at);
             update_expiry(&record.key, Some(record.peer), record.expires_in);
         }
         NodeEvent::ProviderExpired { key, peer, .. } => {

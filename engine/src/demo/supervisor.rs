@@ -233,7 +233,8 @@ mod tests {
         let (demo, _) = watch::channel(DemoNetwork::new(1));
         let (events_tx, _) = mpsc::unbounded_channel();
         let clock = ClockReading { instant: Instant::now(), timestamp: Timestamp::default() };
-        let statistics = StatisticsCollector::new(demo, events_tx, Paths::new(0), clock);
+        let statistics =
+            StatisticsCollector::new(demo, events_tx, mpsc::unbounded_channel().0, 1, Paths::new(0), clock);
         let mut supervisor = Supervisor::new(statistics, LiarSet::default());
         let (orders, mut inbox) = mpsc::channel(1);
         let task = tokio::spawn(std::future::pending::<()>()).abort_handle();

@@ -29,7 +29,7 @@ use libp2p::kad::{self, GetRecordOk, PeerRecord, QueryResult};
 use tracing::info;
 
 use super::{
-    CommandSignal, Config, MAX_MESSAGE_SIZE,
+    CommandSignal, Config, MAX_MESSAGE_SIZE, Statistic,
     context::Context,
     kademlia::FinishedQuery,
     log_target,
@@ -310,6 +310,12 @@ impl Queries {
         if let Some(upkeep) = &mut self.upkeep {
             upkeep.on_rpc(id, rpc);
         }
+        if let (RpcKind::PutValue | RpcKind::AddProvider, Phase::Dialing | Phase::Asked { .. }, Some(key)) =
+            (rpc.kind, &rpc.phase, &rpc.key)
+        {
+            let is_typed = self.follow_ups.contains_key(&id);
+            ctx.report_statistic(|| Statistic::Sending { query: id, is_typed, key: key.clone(), to: rpc.peer });
+        }
         self.on_region_rpc(ctx, id, rpc);
         self.peer_lookups.on_rpc(ctx, peers, id);
         if let Some(estimator) = &mut self.size_estimator {
@@ -402,6 +408,7 @@ impl Queries {
         let is_bootstrap = matches!(result, Some(QueryResult::Bootstrap(_)));
         if is_bootstrap && !timed_out {
             bootstrap::on_finished(ctx);
+            ctx.report_statistic(|| Statistic::Joined);
         }
 
         let query = self.ids.get(id);

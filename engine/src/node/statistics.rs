@@ -4,13 +4,17 @@
 
 use std::{fmt, sync::Arc};
 
-use crate::dht::{Failure, Mode, Multiaddr, NodeEvent, PeerId};
+use libp2p::kad::QueryId;
+
+use crate::dht::{Failure, Key, Mode, Multiaddr, NodeEvent, PeerId};
 
 /// A change in a node's state that the demo network keeps track of.
 #[derive(Clone, PartialEq, Debug)]
 pub enum Statistic {
     /// The node has loaded its initial routing table, or is listening and has started to join.
     Ready,
+    /// A bootstrap has ended.
+    Joined,
     /// The node's mode has changed. A node is a server until it reports otherwise.
     Mode(Mode),
     /// The number of connected peers.
@@ -36,6 +40,8 @@ pub enum Statistic {
     DirectClientId(PeerId),
     /// A peer could not be reached.
     DialFailed { peer: PeerId, failure: Failure },
+    /// A query is about to send a value or a provider record to a peer.
+    Sending { query: QueryId, is_typed: bool, key: Key, to: PeerId },
     /// The store has added, removed or rejected a record.
     Store(NodeEvent),
 }

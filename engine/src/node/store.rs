@@ -112,6 +112,7 @@ pub(super) struct Store {
     max_records: usize,
     rules: RecordRules,
     record_ttl: Duration,
+    keeps_later_expiry: bool,
     memory: MemoryStore,
     value_infos: HashMap<RecordKey, ValueInfo>,
     /// The keys of the values that this node has put, including outdated ones.
@@ -167,6 +168,7 @@ impl Store {
             max_records: usize::MAX,
             rules: config.record_rules,
             record_ttl: config.record_ttl,
+            keeps_later_expiry: config.policy.keeps_later_expiry,
             memory: MemoryStore::with_config(me, memory_config),
             value_infos: HashMap::new(),
             own_values: HashSet::new(),
@@ -422,7 +424,7 @@ impl RecordStore for Store {
         }
     }
 
-    fn put(&mut self, record: Record) -> Result<()> {
+    fn put(&mut self, mut record: Record) -> Result<()> {
         let Some(sender) = self.requester else {
             let held = self.value_infos.get(&record.key).map(|info| info.stamp);
             let previous = held.or_else(|| Some(self.tombstone(record.key.as_ref())?.stamp));
@@ -437,6 +439,11 @@ impl RecordStore for Store {
         let name = RecordName::value(to_key(&record.key));
         let stamp = Stamp::new(Version::UNKNOWN, &record.value);
         let info = ValueInfo { stamp, role: Role::Replica { sender }, published_expiry: None };
+        if self.keeps_later_expiry
+            && let Some(held) = self.memory.get(&record.key).filter(|held| held.value == record.value)
+        {
+            record.expires = record.expires.max(held.expires);
+        }
         if self.upkeep.is_none() {
             return self.insert(record, info);
         }
@@ -530,5 +537,30 @@ impl RecordStore for Store {
         }
         let reason = removal_reason(record.is_expired(Instant::now()));
         self.events.push(NodeEvent::ProviderExpired { key: to_key(key), peer: *provider, why: Some(reason) });
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use libp2p::identity::Keypair;
+
+    use super::*;
+    use crate::{node::Policy, testing::peer};
+
+    #[test]
+    fn replica_shortens_the_life_of_an_equal_value_only_in_a_plain_demo() {
+        let now = Instant::now();
+        let expiry = |seconds: u64| Some(now + Duration::from_secs(seconds));
+        let key = RecordKey::new(&"color");
+        for (policy, value, expected) in
+            [(Policy::DEMO, "blue", 38), (Policy::DEMO, "red", 7), (Policy::PLAIN_DEMO, "blue", 7)]
+        {
+            let mut store = Store::new(&Config { policy, ..Config::new(Keypair::generate_ed25519()) }).unwrap();
+            store.requester = Some(peer(1));
+            for (value, seconds) in [("blue", 38), (value, 7)] {
+                store.put(Record { expires: expiry(seconds), ..Record::new(key.clone(), value.into()) }).unwrap();
+            }
+            assert_eq!(store.get(&key).unwrap().expires, expiry(expected), "{value}");
+        }
     }
 }

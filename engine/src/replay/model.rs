@@ -313,6 +313,7 @@ impl Replayable for ReplayModel {
                 self.set_lifecycle_state(name, *peer, LifecycleState::Running);
             }
             Event::NodeStopped { name, peer } => self.on_node_stopped(name, *peer),
+            Event::CopiesChanged(changes) => self.demo_mut().on_recorded_changes(changes, at),
             Event::NetworkStarted(started) => self.on_network_started(started),
             Event::NodeRoles(roles) => self.demo_mut().set_roles(roles),
             Event::NetworkFaults(faults) => self.demo_mut().set_faults(faults),

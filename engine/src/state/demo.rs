@@ -2,16 +2,17 @@
 //!
 //! A live demo network updates this state directly. During a replay, the player does.
 
+mod copies;
 pub mod guests;
 mod nodes;
 mod position_index;
 
+pub use copies::{CopyId, DemoCopy};
 pub use nodes::DemoNodes;
 pub use position_index::{DistanceOrder, Halves, PositionIndex};
 
 use std::{
     collections::{BTreeMap, BTreeSet, HashMap, HashSet},
-    hash::{BuildHasher, BuildHasherDefault, DefaultHasher},
     mem,
     ops::{Range, RangeInclusive},
     sync::Arc,
@@ -21,11 +22,11 @@ use std::{
 use super::{
     State,
     filter::{matches_filter, matches_word_start},
-    previews::{Preview, preview_if_plain},
+    previews::Preview,
 };
 use crate::{
     command::{NodeSelector, parse_node_number},
-    dht::{IdSpace, KEY_BITS, Key, PeerId, Position, StoredRecord, Timestamp, short_id},
+    dht::{IdSpace, KEY_BITS, Key, PeerId, Position, Timestamp, short_id},
     event::{Caption, GroundTruth, NetworkFaults, NodeIndex, NodeRoles, RecordKind},
     format::Message,
 };
@@ -65,8 +66,8 @@ pub struct DemoNetwork {
     /// The number of nodes in each state, per position prefix of [`COUNTER_PREFIX_BITS`] bits.
     counts_by_prefix: Vec<[u32; LifecycleState::ALL.len()]>,
     holders: HashMap<(RecordKind, Key), Holders>,
-    /// For each key and provider, the nodes that store the provider record.
-    provider_holders: HashMap<(Key, PeerId), BTreeSet<NodeIndex>>,
+    /// For each key and provider, the nodes that store the provider record, and when it expires there.
+    provider_holders: HashMap<(Key, PeerId), BTreeMap<NodeIndex, Option<Timestamp>>>,
     /// For each key, the nodes that publish a value, in the order in which they began.
     publishers: HashMap<Key, Vec<NodeIndex>>,
     /// For each key, the last node whose own value was overwritten by another publisher.
@@ -75,6 +76,8 @@ pub struct DemoNetwork {
     lost_records: HashSet<(RecordKind, Key)>,
     /// The records whose holders a recording has reported.
     reported_records: HashSet<(RecordKind, Key)>,
+    /// The record whose every change a recording reports.
+    followed_record: Option<(RecordKind, Key)>,
     /// A counter that orders node starts relative to the creation of records.
     logical_clock: u64,
 }
@@ -84,7 +87,7 @@ pub struct DemoNetwork {
 struct Holders {
     nodes: BTreeMap<NodeIndex, HeldCopy>,
     /// The fingerprint of the value that was published last.
-    latest_value: Option<u64>,
+    latest_value: Option<u32>,
     /// When a different value was last published, or a node began or ceased to provide the key.
     changed_at: Option<Timestamp>,
     /// The logical time at which the first of the nodes received the record.
@@ -95,7 +98,7 @@ struct Holders {
 #[derive(Clone, Debug, Default)]
 struct HeldCopy {
     expires_at: Option<Timestamp>,
-    fingerprint: Option<u64>,
+    fingerprint: Option<u32>,
     /// Copies of the same value share their text.
     preview: Option<Preview>,
     /// The logical time at which the value came from its publisher.
@@ -415,42 +418,14 @@ impl DemoNetwork {
         }
     }
 
-    /// Records that a node has stored a value.
-    pub fn on_value_stored(&mut self, node_index: NodeIndex, record: &StoredRecord, now: Timestamp) {
-        self.set_holder(node_index, RecordKind::Value, &record.key, true);
-        let Some(holders) = self.holders.get_mut(&(RecordKind::Value, record.key.clone())) else { return };
-
-        // A large value is reported only by its size.
-        let fingerprint = Some(BuildHasherDefault::<DefaultHasher>::new().hash_one((record.size, &record.value)));
-        let sender = record.from.unwrap_or(self.nodes[node_index].peer);
-        let published_at = if record.publisher.is_none_or(|publisher| publisher == sender) {
-            if holders.latest_value != fingerprint {
-                holders.changed_at = Some(now);
-            }
-            holders.latest_value = fingerprint;
-            self.logical_clock += 1;
-            self.logical_clock
-        } else {
-            let alike = holders.nodes.values().filter(|copy| copy.fingerprint == fingerprint);
-            alike.map(|copy| copy.published_at).max().unwrap_or(0)
-        };
-        let preview = match holders.nodes.values().find(|copy| copy.fingerprint == fingerprint) {
-            Some(alike) => alike.preview.clone(),
-            None => record.value.as_deref().and_then(|value| preview_if_plain(&record.key, value)),
-        };
-        if let Some(copy) = holders.nodes.get_mut(&node_index) {
-            let expires_at = record.expires_in.map(|remaining| now.after(remaining));
-            *copy = HeldCopy { expires_at, fingerprint, preview, published_at };
-        }
-    }
-
     /// Returns the [holders](Self::holders) whose value differs from that of `node`, or else from the most recently
     /// published one among them.
     pub fn dissenting_holders(&self, kind: RecordKind, key: &Key, node: Option<NodeIndex>) -> BTreeSet<NodeIndex> {
         let Some(Holders { nodes, .. }) = self.holders.get(&(kind, key.clone())) else { return BTreeSet::new() };
         let latest = self.holders(kind, key).map(|index| &nodes[&index]).max_by_key(|copy| copy.published_at);
         let fingerprint = node.and_then(|node| nodes.get(&node)).or(latest).and_then(|copy| copy.fingerprint);
-        self.holders(kind, key).filter(|index| nodes[index].fingerprint != fingerprint).collect()
+        let differs = |index: &NodeIndex| nodes[index].fingerprint.is_some_and(|own| Some(own) != fingerprint);
+        self.holders(kind, key).filter(differs).collect()
     }
 
     /// Returns whether the [holders](Self::holders) of a key have only values that a later one should have replaced.
@@ -460,12 +435,12 @@ impl DemoNetwork {
         holders.latest_value.is_some() && values.peek().is_some() && values.all(|value| value != holders.latest_value)
     }
 
-    /// Returns the beginning of a node's value. Recordings do not say.
+    /// Returns the beginning of a node's value.
     pub(super) fn value_preview(&self, node_index: NodeIndex, key: &Key) -> Option<Preview> {
         self.holders.get(&(RecordKind::Value, key.clone()))?.nodes.get(&node_index)?.preview.clone()
     }
 
-    /// Returns when a node's copy of a value expires. The publisher's copy never does, and recordings do not say.
+    /// Returns when a node's copy of a value expires. The publisher's copy never does.
     pub fn value_expiry(&self, node_index: NodeIndex, key: &Key) -> Option<Timestamp> {
         self.holders.get(&(RecordKind::Value, key.clone()))?.nodes.get(&node_index)?.expires_at
     }
@@ -502,7 +477,7 @@ impl DemoNetwork {
 
         let holders = self.provider_holders.entry((key.clone(), provider)).or_default();
         if is_held {
-            holders.insert(node_index);
+            holders.entry(node_index).or_default();
         } else {
             holders.remove(&node_index);
         }
@@ -517,12 +492,12 @@ impl DemoNetwork {
     fn holds_any_provider(&self, node_index: NodeIndex, key: &Key) -> bool {
         self.provider_holders
             .iter()
-            .any(|((record_key, _), holders)| record_key == key && holders.contains(&node_index))
+            .any(|((record_key, _), holders)| record_key == key && holders.contains_key(&node_index))
     }
 
     /// Returns the indices of the running nodes that hold the record of this provider.
     pub fn provider_holders(&self, key: &Key, provider: &PeerId) -> impl Iterator<Item = NodeIndex> {
-        self.provider_holders.get(&(key.clone(), *provider)).into_iter().flatten().copied()
+        self.provider_holders.get(&(key.clone(), *provider)).into_iter().flat_map(BTreeMap::keys).copied()
     }
 
     /// Sets whether a node publishes a value for a key.
@@ -582,6 +557,7 @@ impl DemoNetwork {
             // The earlier reports belong to lookups that ended long ago.
             self.reported_records = HashSet::new();
             self.holders = HashMap::new();
+            self.followed_record = None;
             for node in self.nodes.iter_mut() {
                 node.record_count = 0;
             }
@@ -590,7 +566,7 @@ impl DemoNetwork {
         let record = (kind, key.clone());
         let previous_holders = self.holders.get(&record).map_or_default(|holders| holders.nodes.clone());
         for index in previous_holders.into_keys() {
-            self.set_holder(index, kind, key, false);
+            self.set_holder(index, kind, key, holders.contains(&self.nodes[index].peer));
         }
         for peer in holders {
             if let Some(index) = self.index_of(peer) {
@@ -708,7 +684,7 @@ impl DemoNetwork {
         &self.nodes[self.position_index.node_index(slot)]
     }
 
-    fn is_running(&self, node_index: NodeIndex) -> bool {
+    pub fn is_running(&self, node_index: NodeIndex) -> bool {
         self.nodes.get(node_index).is_some_and(|node| node.state == LifecycleState::Running)
     }
 
@@ -867,7 +843,7 @@ fn count_by_cpl<'a>(nodes: impl Iterator<Item = &'a DemoNode>, role: NodeRole, c
 mod tests {
 
     use super::*;
-    use crate::testing::peer;
+    use crate::{dht::StoredRecord, testing::peer};
 
     fn running_network(size: u8) -> DemoNetwork {
         let mut demo = DemoNetwork::new(size.into());

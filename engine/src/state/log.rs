@@ -7,6 +7,7 @@ mod copies;
 mod demo;
 mod groups;
 mod received;
+mod rounds;
 mod sent;
 #[cfg(test)]
 mod tests;
@@ -16,6 +17,7 @@ pub use copies::{CopyChange, CopyChangeKind};
 pub use demo::{DemoChange, DemoChangeKind};
 pub use groups::Group;
 pub use received::{Received, ReceivedValue};
+pub use rounds::{Round, RoundCopy};
 pub use turnover::{Turnover, TurnoverKind};
 
 use std::{
@@ -31,6 +33,7 @@ use crate::{
     event::NetworkFaults,
 };
 use copies::ToldCopies;
+use rounds::Retold;
 
 /// This is enough for the last few dozen queries, or for the loss of a whole routing table.
 const MAX_ENTRIES: usize = 2_000;
@@ -58,6 +61,7 @@ pub enum EntryKind {
     Turnover(Turnover),
     Copy(CopyChange),
     Demo(DemoChange),
+    Round(Round),
 }
 
 /// Identifies a query among those of all nodes that have been selected.
@@ -101,6 +105,7 @@ pub struct Log {
     /// When the node last reported its session.
     observed_since: Timestamp,
     told: ToldCopies,
+    retold: Retold,
     /// Whether a command may have changed a demo network. The nodes that start before that are the initial ones.
     has_demo_command: bool,
     faults: Arc<NetworkFaults>,
@@ -120,6 +125,7 @@ impl Log {
             earlier_queries: BTreeMap::new(),
             observed_since: Timestamp::default(),
             told: ToldCopies::default(),
+            retold: Retold::default(),
             has_demo_command: false,
             faults: Arc::default(),
         }

@@ -9,6 +9,8 @@ use crate::{
 };
 
 const MAX_PREVIEWS: usize = 256;
+/// Limit on a preview that a recording reports. A node's own are shorter.
+pub(super) const MAX_REPORTED_PREVIEW_CHARS: usize = 100;
 
 /// The beginning of a value as text. It is not escaped yet.
 pub type Preview = Arc<str>;

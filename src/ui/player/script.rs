@@ -13,7 +13,7 @@ use crate::{
     ui::{Spotlight, status_message::StatusMessage},
 };
 use kadscope_engine::{
-    command::{Command, DemoCommand, Expectation, NodeCommand, ScriptVariable, SessionCommand},
+    command::{Command, DemoCommand, Expectation, Newcomers, NodeCommand, ScriptVariable, SessionCommand},
     dht::{IdSpace, Key, Kind, PeerId, Position, QueryId, SessionInfo, Timestamp},
     event::{CommandId, CuePosition, verdict::OutcomeCode},
     format::list_names,
@@ -105,6 +105,8 @@ struct Detour {
 pub struct Script {
     cues: Arc<[Cue]>,
     warnings: Arc<[String]>,
+    /// How many nodes its commands start.
+    spawn_count: usize,
     cue_index: usize,
     origin: ScriptOrigin,
     phase: Phase,
@@ -170,7 +172,13 @@ struct ScriptQuery {
 
 impl From<Outline> for Script {
     fn from(outline: Outline) -> Self {
-        Self { cues: outline.cues.into(), warnings: outline.warnings.into(), ..Self::default() }
+        let spawned = outline.cues.iter().map(|cue| match cue.command() {
+            Some(Command::Demo(DemoCommand::Spawn { nodes: Newcomers::Count(count), .. })) => count,
+            Some(Command::Demo(DemoCommand::Spawn { .. })) => 1,
+            _ => 0,
+        });
+        let spawn_count = spawned.fold(0, usize::saturating_add);
+        Self { cues: outline.cues.into(), warnings: outline.warnings.into(), spawn_count, ..Self::default() }
     }
 }
 
@@ -242,7 +250,12 @@ impl Script {
     #[must_use]
     pub fn with_closing_caption(mut self, caption: &str) -> Self {
         if let Some(end) = Arc::make_mut(&mut self.cues).last_mut() {
-            *end = Cue { kind: CueKind::End, spotlight: end.spotlight, ..Cue::slide(caption) };
+            *end = Cue {
+                kind: CueKind::End,
+                spotlight: end.spotlight,
+                shows_chart: end.shows_chart,
+                ..Cue::slide(caption)
+            };
         }
         self
     }
@@ -250,8 +263,8 @@ impl Script {
     /// Returns the script rewound to its start. Queries that it has paused stay paused for now.
     #[must_use]
     pub(super) fn restarted(self) -> Self {
-        let Self { cues, origin, has_paused, name, cooldown_until, next_lesson, .. } = self;
-        Self { cues, origin, has_paused, name, cooldown_until, next_lesson, ..Self::default() }
+        let Self { cues, spawn_count, origin, has_paused, name, cooldown_until, next_lesson, .. } = self;
+        Self { cues, spawn_count, origin, has_paused, name, cooldown_until, next_lesson, ..Self::default() }
     }
 
     /// Returns the current cue, or `None` if the script is closed.
@@ -356,6 +369,20 @@ impl Script {
             None => self.spotlight(state),
         };
         spotlight.filter(|spotlight| spotlight.is_figure())
+    }
+
+    pub(super) fn asks_for_chart(&self) -> bool {
+        let asks = |cue: &Cue| if self.has_query() { cue.shows_chart } else { cue.has_chart_before_query() };
+        !self.is_suspended() && self.current_cue().is_some_and(asks)
+    }
+
+    /// Returns the captions that ask for the chart.
+    pub fn chart_captions(&self) -> impl Iterator<Item = &str> {
+        self.cues.iter().filter(|cue| cue.has_chart_before_query()).map(|cue| cue.caption.as_str())
+    }
+
+    pub fn spawn_count(&self) -> usize {
+        self.spawn_count
     }
 
     /// Returns the record whose key the current figure shows on the map, if any.

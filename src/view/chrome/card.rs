@@ -173,8 +173,18 @@ pub(crate) fn height(scene: &Scene, window: Rect) -> u16 {
         return 1;
     }
     let Some(card) = Card::new(scene) else { return 0 };
+    height_of(&card.text, scene, window)
+}
+
+/// Returns the height of the card with the longest of the script's captions that ask for the chart.
+pub(crate) fn height_above_chart(scene: &Scene, window: Rect) -> u16 {
+    let captions = scene.ui.active_script().into_iter().flat_map(Script::chart_captions);
+    captions.map(|caption| height_of(&[Span::raw(caption.to_owned())], scene, window)).max().unwrap_or(0)
+}
+
+fn height_of(text: &[Span<'static>], scene: &Scene, window: Rect) -> u16 {
     let width = usize::from(window.width).saturating_sub(4).max(1);
-    let needed = to_u16(line::wrap(&card.text, width, usize::MAX).len());
+    let needed = to_u16(line::wrap(text, width, usize::MAX).len());
     if WindowClass::new(window) != WindowClass::Large {
         return needed.min(window.height.saturating_sub(MIN_REMAINING_HEIGHT_UNFRAMED).max(1));
     }

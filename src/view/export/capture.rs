@@ -63,13 +63,13 @@ fn render_figure(scene: &Scene, width: u16, height: u16) -> Buffer {
     let mut buffer = render_cropped(Size::new(width, FIGURE_HEIGHT), |canvas, area| {
         let (figure, legend_line) = split_top(area, area.height - 1);
         let (compact_area, _) = split_top(figure, MAP_HEIGHT);
+        let shows_chart = matches!(shown, QueriesFigure::Chart | QueriesFigure::Join);
+        let scene = &Chart::below_caption(scene, figure.as_size()).filter(|_| shows_chart).unwrap_or(*scene);
         let legend = if shows_map && map::fits(compact_area) {
             map::draw_network(canvas, compact_area, scene)
         } else if let Some(lesson_figure) = LessonFigure::new(scene, compact_area) {
             lesson_figure.draw(canvas, compact_area, scene)
-        } else if matches!(shown, QueriesFigure::Chart | QueriesFigure::Join)
-            && let Some(chart) = Chart::new(canvas, figure, scene)
-        {
+        } else if shows_chart && let Some(chart) = Chart::new(canvas, figure, scene) {
             chart.draw(canvas, figure)
         } else if let Some(tree) = outdated_query.and_then(|query| CurrentMap::fit(scene, query, compact_area)) {
             tree.draw(canvas, compact_area, scene)

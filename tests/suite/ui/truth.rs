@@ -19,6 +19,7 @@ mod first_steps;
 mod join;
 mod late;
 mod leaves;
+mod life;
 mod log;
 mod network;
 mod numbers;

@@ -11,15 +11,13 @@ use crate::{
     event::{Arrival, Delivery, StoreOutcome},
     state::{
         State,
-        previews::{Preview, preview_if_plain},
+        previews::{MAX_REPORTED_PREVIEW_CHARS, Preview, preview_if_plain},
         push_bounded,
     },
 };
 
 /// This is enough for the recipients of the last few dozen puts. A forgotten copy only costs a redundant entry.
 const MAX_TOLD_COPIES: usize = 1_024;
-/// Limit on a preview that a recording reports. A node's own are shorter.
-const MAX_PREVIEW_CHARS: usize = 100;
 
 /// A node has got, replaced or lost its copy of a watched value.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -167,7 +165,8 @@ impl State {
 
     pub(in crate::state) fn log_arrival(&mut self, arrival: &Arrival, now: Timestamp) -> bool {
         let Arrival { ref key, from, delivery, digest, outcome, .. } = *arrival;
-        let preview = arrival.preview.as_deref().map(|text| Preview::from(truncate_chars(text, MAX_PREVIEW_CHARS)));
+        let preview =
+            arrival.preview.as_deref().map(|text| Preview::from(truncate_chars(text, MAX_REPORTED_PREVIEW_CHARS)));
         if self.key_watch.key() == Some(key)
             && let Some(preview) = &preview
         {

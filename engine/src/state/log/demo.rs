@@ -40,8 +40,14 @@ impl Log {
 
     /// Logs that a node has stopped or started. Nodes that do so one after another share an entry. During churn, such
     /// entries would crowd out the queries.
-    pub(in crate::state) fn on_demo_node(&mut self, name: &str, kind: DemoChangeKind, now: Timestamp) -> bool {
-        if !self.has_demo_command || self.faults.churn_per_minute > 0 {
+    pub(in crate::state) fn on_demo_node(
+        &mut self,
+        name: &str,
+        peer: &PeerId,
+        kind: DemoChangeKind,
+        now: Timestamp,
+    ) -> bool {
+        if self.retold.take_node(peer) || !self.has_demo_command || self.faults.churn_per_minute > 0 {
             return false;
         }
         let Some(node) = parse_node_index(name) else { return false };

@@ -82,6 +82,9 @@ impl State {
     }
 
     fn is_shown(&self, entry: &Entry) -> bool {
+        if self.log.retold.contains(entry) {
+            return false;
+        }
         let EntryKind::Received(received) = &entry.kind else { return true };
         let is_temporary =
             received.is_from_temporary_peer || self.peers.get(&received.from).is_some_and(Peer::is_temporary);
@@ -114,6 +117,11 @@ fn take_run<'a>(entries: &mut Peekable<impl Iterator<Item = &'a Entry>>, key: Op
         _ => false,
     };
     let mut run = Vec::from_iter(entries.next());
+    if run.iter().chain(entries.peek()).filter(|entry| is_miss(entry)).count() == 2 {
+        let node = run[0].node;
+        run.extend(iter::from_fn(|| entries.next_if(|earlier| is_miss(earlier) && earlier.node == node)));
+        return run;
+    }
     while let Some(&last) = run.last()
         && let Some(earlier) =
             entries.next_if(|earlier| continues(last, earlier) && !stands_alone(last) && !stands_alone(earlier))
@@ -123,8 +131,15 @@ fn take_run<'a>(entries: &mut Peekable<impl Iterator<Item = &'a Entry>>, key: Op
     run
 }
 
+fn is_miss(entry: &Entry) -> bool {
+    matches!(&entry.kind, EntryKind::Received(received) if received.is_miss())
+}
+
 /// Returns whether an entry may share a title with the one before it.
 fn continues(entry: &Entry, earlier: &Entry) -> bool {
+    if let (EntryKind::Round(round), EntryKind::Round(earlier)) = (&entry.kind, &earlier.kind) {
+        return round.is_routine() && earlier.is_routine() && (round.kind, &round.key) == (earlier.kind, &earlier.key);
+    }
     if entry.node != earlier.node || !earlier.is_recent(entry.at) {
         return false;
     }
@@ -145,11 +160,12 @@ fn continues(entry: &Entry, earlier: &Entry) -> bool {
     }
 }
 
-/// Gives each of a few received requests a group of its own.
+/// Gives each of a few received requests a group of its own, unless they have all missed.
 fn split_short_run(run: Vec<&Entry>) -> Vec<Vec<&Entry>> {
     let request_count =
         |entry: &&Entry| if let EntryKind::Received(received) = &entry.kind { received.count } else { 0 };
-    if (1..=MAX_SEPARATE_REQUESTS).contains(&run.iter().map(request_count).sum()) {
+    let is_short = (1..=MAX_SEPARATE_REQUESTS).contains(&run.iter().map(request_count).sum());
+    if is_short && !run.iter().all(|entry| is_miss(entry)) {
         run.into_iter().map(|entry| vec![entry]).collect()
     } else {
         vec![run]

@@ -19,6 +19,7 @@ const MAX_RUN: usize = 256;
 
 /// A request from a peer.
 #[derive(Clone, PartialEq, Eq, Debug)]
+#[expect(clippy::struct_excessive_bools, reason = "the flags are independent of each other")]
 pub struct Received {
     pub from: PeerId,
     pub kind: RpcKind,
@@ -33,6 +34,8 @@ pub struct Received {
     /// Whether the sender is a client that another kadscope has created for a few direct requests.
     pub(super) is_from_temporary_peer: bool,
     pub(super) is_from_snapshot: bool,
+    /// Whether it has sent the record that a demo network follows.
+    pub(super) is_followed: bool,
     /// Whether the peer has just sent this key, and no report shows another value. Beside a slow peer, a `put` sends
     /// its value twice.
     pub(super) is_repeat: bool,
@@ -57,6 +60,7 @@ impl Received {
             value: None,
             is_from_temporary_peer: false,
             is_from_snapshot: false,
+            is_followed: false,
             is_repeat: false,
         }
     }
@@ -64,6 +68,11 @@ impl Received {
     /// Returns whether the store is known to have kept the value of a `PUT_VALUE`.
     pub fn is_stored(&self) -> bool {
         self.value.as_ref().is_some_and(|value| value.outcome.is_stored())
+    }
+
+    /// Returns whether the peer has asked for a value that this node lacks, as most lookups do on their way.
+    pub fn is_miss(&self) -> bool {
+        self.kind == RpcKind::GetValue && self.reply.is_some_and(|reply| reply != Reply::Value)
     }
 
     /// Returns whether the request has given this node a new value of `key`.
@@ -169,7 +178,8 @@ impl Log {
         })
     }
 
-    fn push_received(&mut self, received: Received, at: Timestamp) {
+    fn push_received(&mut self, mut received: Received, at: Timestamp) {
+        received.is_followed = self.retold.is_followed(&received);
         if let (RpcKind::PutValue, Some(key)) = (received.kind, &received.key) {
             push_bounded(&mut self.put_fingerprints, fingerprint(received.from, key), MAX_RUN);
         }

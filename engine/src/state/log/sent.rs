@@ -12,7 +12,7 @@ use crate::{
 const DROPPED_PER_SWEEP: usize = 8;
 
 impl Log {
-    fn reference(&self, id: QueryId) -> QueryRef {
+    pub(super) fn reference(&self, id: QueryId) -> QueryRef {
         QueryRef { selection: self.selection, id }
     }
 

@@ -91,6 +91,7 @@ fn describe_entry(group: &Group, entry: &Entry) -> String {
         EntryKind::Turnover(turnover) => format!("{} {:?}", name(&turnover.peer), turnover.kind),
         EntryKind::Copy(change) => format!("{} {:?}", name(&change.peer), change.kind),
         EntryKind::Demo(change) => format!("{} {:?}", change.count, change.kind),
+        EntryKind::Round(round) => format!("{} {:?}", round.copies.len(), round.cause),
     }
 }
 

@@ -64,7 +64,7 @@ impl<'a> From<&'a RecordEntry> for Subject<'a> {
 pub enum Oracle<'a> {
     None,
     Demo(&'a DemoNetwork),
-    /// A recording has the holders at the end of each query, but not their values.
+    /// A recording has the copies of the last query's key, and the holders of others at the end of each query.
     RecordedDemo(&'a DemoNetwork),
 }
 
@@ -216,7 +216,8 @@ impl State {
         holders.evidence = self.weigh_evidence(subject, &log, &holders);
 
         let (Oracle::Demo(demo) | Oracle::RecordedDemo(demo)) = oracle else { return holders };
-        if matches!(oracle, Oracle::Demo(_)) || self.is_recorded_in_full(subject, &log, &holders, demo) {
+        let is_known = matches!(oracle, Oracle::Demo(_)) || demo.is_followed(subject.kind, subject.key);
+        if is_known || self.is_recorded_in_full(subject, &log, &holders, demo) {
             holders.evidence = Evidence::Complete;
         }
         self.apply_ground_truth(subject, &mut holders, demo);

@@ -108,7 +108,7 @@ pub(super) fn chart() -> Explanation {
         notes: vec![
             "A peer without the value suggests closer ones, which the next hop asks. Requests are never forwarded.",
             "An arrow ends in ■ if it stored or found a value, and in × if it failed. It is dashed while it waits.",
-            "A mark without an arrow is a change whose request your node did not see.",
+            "A mark without an arrow is an expiry, a stop, or a change whose request your node did not see.",
             "Gray titles are about other keys, and gray leaves may be out of date.",
         ],
         keys: &[("F4", "one lookup in detail"), ("PageUp", "earlier rows")],

@@ -1,8 +1,15 @@
 //! The top of the chart: a tree in which each leaf says in words what its node holds.
 
-use std::{cmp::Reverse, collections::BTreeMap};
+use std::{
+    cmp::Reverse,
+    collections::{BTreeMap, HashSet},
+};
 
-use ratatui::{layout::Rect, style::Style, text::Span};
+use ratatui::{
+    layout::{Rect, Size},
+    style::Style,
+    text::Span,
+};
 
 use super::{
     KeyMap,
@@ -10,7 +17,7 @@ use super::{
     draw_pieces,
     key::name_counted_nodes,
     layout::{
-        lanes::{Extras, Lane, Lanes, LeafLabel, leaf_count},
+        lanes::{Extras, Lane, Lanes, LeafDetails, LeafLabel, leaf_count},
         widths::{MAX_NAMED_LEAVES, Widths},
     },
     mark::{self, Mark},
@@ -21,6 +28,7 @@ use crate::{
     ui::{Pane, lists::node_list::SortTarget},
     view::{
         Scene,
+        panes::records::format_remaining,
         widgets::{
             canvas::Canvas,
             frame::Legend,
@@ -31,7 +39,7 @@ use crate::{
     },
 };
 use kadscope_engine::{
-    dht::{Distance, PeerId, Position},
+    dht::{Distance, Key, PeerId, Position, Timestamp},
     event::RecordKind,
     state::{
         Peer, PeerStatus, Query,
@@ -66,6 +74,8 @@ struct RecordFacts {
     providers: Providers,
     values: BTreeMap<PeerId, Preview>,
     has_earlier_value: bool,
+    /// When each node's copy expires, or `None` for a publisher. This is empty unless the leaves count down.
+    expiries: BTreeMap<PeerId, Option<Timestamp>>,
 }
 
 pub(crate) fn fit_name(scene: &Scene, node: &PeerId, width: usize) -> String {
@@ -95,12 +105,13 @@ pub(crate) fn count_nodes(scene: &Scene, limit: usize) -> Option<usize> {
 
 /// Returns the other nodes of a small network that get a leaf within `width` columns. Of the expendable peers, those
 /// gone longest give way first, and of a demo's stopped nodes, those farthest from the center.
-fn choose_others(scene: &Scene, center: Position, width: usize) -> Vec<Position> {
+fn choose_others(scene: &Scene, center: Position, width: usize, kept: &HashSet<PeerId>) -> Vec<Position> {
     if scene.knows_all_nodes() {
         let by_distance = scene.demo.by_distance(center, DistanceOrder::ClosestFirst, None);
         let others =
             by_distance.map(|index| &scene.demo.nodes[index]).filter(|node| node.peer != scene.state.session.peer);
         let (mut stopped, running): (Vec<_>, Vec<_>) = others.partition(|node| node.state == LifecycleState::Stopped);
+        stopped.retain(|node| running.is_empty() || kept.contains(&node.peer));
         stopped.truncate(leaf_count(Widths::LEAST, width, MAX_NAMED_LEAVES).saturating_sub(1 + running.len()));
         return running.iter().chain(&stopped).map(|node| node.position).collect();
     }
@@ -110,12 +121,16 @@ fn choose_others(scene: &Scene, center: Position, width: usize) -> Vec<Position>
     servers.iter().chain(&expendable).map(|peer| peer.position).collect()
 }
 
-/// Removes the nodes of a small network for which `width` has no room.
-fn remove_surplus(scene: &Scene, tree: &mut Tree, width: usize) {
+/// Removes the stopped demo nodes that are not `kept`, and the nodes of a small network for which `width` has no room.
+fn remove_surplus(scene: &Scene, tree: &mut Tree, width: usize, kept: &HashSet<PeerId>) {
     if count_nodes(scene, MAX_NAMED_LEAVES).is_none() {
+        let surplus = tree.nodes.iter().filter(|(_, node)| scene.is_stopped(&node.peer) && !kept.contains(&node.peer));
+        for distance in surplus.map(|(distance, _)| *distance).collect::<Vec<Distance>>() {
+            tree.remove(&distance);
+        }
         return;
     }
-    let others = choose_others(scene, tree.position, width);
+    let others = choose_others(scene, tree.position, width, kept);
     let mut distances: Vec<Distance> = others.iter().map(|position| position.distance(&tree.position)).collect();
     if distances.iter().all(|distance| tree.nodes.contains_key(distance)) {
         distances.push(scene.state.position.distance(&tree.position));
@@ -124,14 +139,14 @@ fn remove_surplus(scene: &Scene, tree: &mut Tree, width: usize) {
 }
 
 impl<'a> Leaves<'a> {
-    /// Returns the tree around `target`, or else around this node. Its lanes fit into `width` columns, and its forks
-    /// and piles into `height` rows if they can.
+    /// Returns the tree around `target`, or else around this node. Its lanes fit into the width of `size`, and its forks
+    /// and piles into the height if they can. Of a demo's stopped nodes, only those in `kept` can get a leaf.
     pub(crate) fn new(
         scene: &'a Scene<'a>,
         target: Option<SortTarget>,
         query: Option<&'a Query>,
-        width: usize,
-        height: usize,
+        size: Size,
+        kept: &HashSet<PeerId>,
     ) -> Self {
         let record =
             target.as_ref().filter(|target| target.peer.is_none()).map(|target| RecordFacts::new(scene, target, query));
@@ -141,12 +156,17 @@ impl<'a> Leaves<'a> {
             (table::own_tree(scene, Source::KnownPeers, Pane::Peers), None)
         };
         let answer = answer.unwrap_or_else(|| table::answer(scene, &tree));
-        remove_surplus(scene, &mut tree, width);
+        remove_surplus(scene, &mut tree, size.width.into(), kept);
 
         if !scene.knows_all_nodes() {
             name_counted_nodes(&mut tree);
         }
-        let lanes = Lanes::new(&mut tree, scene.state.session.peer, width, height);
+        let details = LeafDetails {
+            has_ids: scene.demo.has_decimal_ids && scene.chart_size.is_some(),
+            prefers_words: scene.chart_size.is_some(),
+            has_times: record.is_some() && scene.counts_down(),
+        };
+        let lanes = Lanes::new(&mut tree, scene.state.session.peer, size, details);
         Self { scene, tree, answer, lanes, record }
     }
 
@@ -252,7 +272,17 @@ impl<'a> Leaves<'a> {
 
         let is_plain = matches!(mark, Mark::ThisNode | Mark::Connected | Mark::InTable | Mark::Plain);
         let is_explained = is_plain || (!words.is_empty() && mark != Mark::CutOffHolder);
-        LeafLabel { glyph, name, words: Span::styled(words, style), unexplained: (!is_explained).then_some(mark) }
+        let words = Span::styled(words, style);
+        LeafLabel { glyph, name, words, time: self.time_left(node), unexplained: (!is_explained).then_some(mark) }
+    }
+
+    fn time_left(&self, node: &PeerId) -> Span<'static> {
+        let Scene { theme, now, .. } = *self.scene;
+        match self.record.as_ref().and_then(|record| record.expiries.get(node)) {
+            Some(Some(expiry)) => Span::styled(format_remaining(expiry.since(now)), theme.active),
+            Some(None) => Span::styled("never", theme.quiet),
+            None => Span::default(),
+        }
     }
 
     /// Returns the wordings for a node that is not a responsive server, longest first.
@@ -277,7 +307,7 @@ impl<'a> Leaves<'a> {
     /// Returns the wordings for what a node holds, longest first, unless that is unknown.
     fn describe_holding(&self, node: &PeerId, width: usize) -> Option<(Vec<String>, Style)> {
         let Scene { state, theme, .. } = *self.scene;
-        let RecordFacts { kind, holders, providers, values, has_earlier_value } = self.record.as_ref()?;
+        let RecordFacts { kind, holders, providers, values, has_earlier_value, .. } = self.record.as_ref()?;
         let holding = if *node == state.session.peer {
             holders.own.or((!state.program.is_store_unreadable).then_some(Holding::Nothing))?
         } else {
@@ -311,7 +341,7 @@ impl<'a> Leaves<'a> {
             (Holding::Sent, _) => &["was told", "told"],
             (Holding::Nothing, RecordKind::Provider) => &["no record", "none"],
             (Holding::Nothing, _) => &["no copy", "none"],
-            (Holding::Expired(_), _) => &["expired"],
+            (Holding::Expired(_), _) => &["expired", "none"],
             (Holding::Gone | Holding::Unchecked, _) => return None,
         };
         Some((wordings.iter().map(|words| (*words).to_owned()).collect(), style))
@@ -326,6 +356,15 @@ impl RecordFacts {
             RecordKind::Provider => BTreeMap::new(),
         };
         let has_earlier_value = holders.has_earlier_value(query);
-        Self { kind: *kind, providers: scene.providers(*kind, key), holders, values, has_earlier_value }
+        let expiries = if scene.counts_down() { list_expiries(scene, *kind, key) } else { BTreeMap::new() };
+        Self { kind: *kind, providers: scene.providers(*kind, key), holders, values, has_earlier_value, expiries }
     }
+}
+
+/// Of a node with the records of several providers, the last to expire counts.
+fn list_expiries(scene: &Scene, kind: RecordKind, key: &Key) -> BTreeMap<PeerId, Option<Timestamp>> {
+    let mut copies = Vec::from_iter(scene.demo.copies(kind, key));
+    copies.retain(|(_, copy)| copy.is_publisher || copy.expires_at.is_some());
+    copies.sort_by_key(|(_, copy)| (copy.is_publisher, copy.expires_at));
+    copies.iter().map(|(id, copy)| (scene.demo.nodes[id.node].peer, copy.expires_at)).collect()
 }

@@ -13,7 +13,10 @@ use crate::{
         Scene, draw_page_or_pane,
         export::{capture, svg},
         is_body_covered,
-        panes::{self, queries::idle::LessonFigure},
+        panes::{
+            self,
+            queries::{chart::Chart, idle::LessonFigure},
+        },
         widgets::frame::Legend,
     },
 };
@@ -29,6 +32,7 @@ const PAGE_HEIGHT: u16 = 120;
 /// cannot be drawn at `PAGE_HEIGHT` and then cropped.
 const MAP_HEIGHT: u16 = 24;
 const LESSON_FIGURE_HEIGHT: u16 = 20;
+const CHART_HEIGHT: u16 = 29;
 const LOOKUP_HEIGHT: u16 = 20;
 
 /// What a script wants to show with a caption, instead of the current lookup or the map.
@@ -37,6 +41,7 @@ pub(super) enum Choice {
     /// A slide that has only text.
     Nothing,
     Pane(Pane),
+    /// A figure of `#! show`, which may be the chart.
     LessonFigure,
 }
 
@@ -45,6 +50,9 @@ impl Choice {
         // Only a running script can choose a picture. Recordings do not store that choice.
         scene.ui.active_script()?;
         match scene.spotlight {
+            _ if Chart::below_caption(scene, Size::new(WIDE_COLUMNS, CHART_HEIGHT)).is_some() => {
+                Some(Self::LessonFigure)
+            }
             None if caption.slide => Some(Self::Nothing),
             Some(Spotlight::Peers) => Some(Self::Pane(Pane::Peers)),
             Some(Spotlight::Buckets) => Some(Self::Pane(Pane::Buckets)),
@@ -106,9 +114,17 @@ pub(super) fn shows_page_or_pane(scene: &Scene) -> bool {
 }
 
 fn draw_lesson_figure(scene: &Scene, columns: u16) -> Option<Drawing> {
+    let mut legend = Legend::default();
+    let chart_size = Size::new(columns, CHART_HEIGHT);
+    if let Some(scene) = Chart::below_caption(scene, chart_size) {
+        let buffer = capture::render_cropped(chart_size, |canvas, area| {
+            legend = Chart::new(canvas, area, &scene).map_or_default(|chart| chart.draw(canvas, area));
+        });
+        return Some(Drawing { buffer, legend });
+    }
+
     let figure = LessonFigure::new(scene, Rect::new(0, 0, columns, LESSON_FIGURE_HEIGHT))?;
     let size = Size::new(columns, if figure.is_text() { PAGE_HEIGHT } else { LESSON_FIGURE_HEIGHT });
-    let mut legend = Legend::default();
     let buffer = capture::render_cropped(size, |canvas, area| legend = figure.draw(canvas, area, scene));
     Some(Drawing { buffer, legend })
 }

@@ -21,14 +21,18 @@ mod groups;
 mod headline;
 mod join;
 mod room;
+mod rounds;
 mod rows;
+
+use std::collections::HashSet;
 
 use ratatui::layout::{Rect, Size};
 
 use self::{groups::Narrator, join::JoinChart, room::Room};
 use super::is_browsed;
 use crate::{
-    ui::{ChartStatus, LookupView, lists::node_list::SortTarget},
+    script::variables::RecordTarget,
+    ui::{ChartStatus, LookupView, Spotlight, lists::node_list::SortTarget},
     view::{
         Scene,
         diagrams::map::Leaves,
@@ -39,7 +43,10 @@ use crate::{
         },
     },
 };
-use kadscope_engine::{dht::Kind, state::Query};
+use kadscope_engine::{
+    dht::Kind,
+    state::{Query, demo::LifecycleState},
+};
 
 pub(crate) struct Chart<'a>(Figure<'a>);
 
@@ -61,7 +68,17 @@ struct LogChart<'a> {
 impl<'a> Chart<'a> {
     /// Returns `None` unless something has happened, nobody has asked for another figure, and the chart fits.
     pub(crate) fn new(canvas: &Canvas, area: Rect, scene: &'a Scene<'a>) -> Option<Self> {
-        Self::with_size(room::usual_size(canvas, area), scene)
+        Self::with_size(scene.chart_size.unwrap_or_else(|| room::usual_size(canvas, area)), scene)
+    }
+
+    /// Returns the scene with the chart below its caption, if that asks for one and `size` has room for it.
+    pub(crate) fn below_caption(scene: &Scene<'a>, size: Size) -> Option<Scene<'a>> {
+        // The rows would give away the answer to a quiz.
+        if !scene.ui.asks_for_chart() || scene.hides.details || scene.demo.is_starting() {
+            return None;
+        }
+        let scene = Scene { chart_size: Some(size), spotlight: Some(Spotlight::Queries), ..*scene };
+        Chart::with_size(size, &scene).is_some().then_some(scene)
     }
 
     fn with_size(size: Size, scene: &'a Scene<'a>) -> Option<Self> {
@@ -70,12 +87,20 @@ impl<'a> Chart<'a> {
         }
         let (query, target) = subject(scene);
         let join = query.and_then(|query| JoinChart::new(scene, query, size));
-        let room = Room::new(size, scene).filter(|_| scene.state.log_groups().next().is_some());
+        let has_rows = scene.chart_size.is_some() || scene.state.log_groups().next().is_some();
+        let room = Room::new(size, scene).filter(|_| has_rows);
+        // The chart of a join has no rows for what has happened to records since.
+        let end = query.and_then(|query| query.finished);
+        let round = end.and_then(|end| scene.state.log.rounds_since(end).find(|round| !round.is_routine()));
+        let last_request = scene.state.log.received().next().map(|(at, _)| at);
+        let has_news = round.is_some() || end.is_some_and(|end| last_request > Some(end));
+
+        let upcoming = || scene.chart_size.and(scene.ui.active_script()?.current_record()).filter(|_| join.is_none());
+        let changed = round.map(|round| RecordTarget { kind: round.kind, key: round.key.clone() });
+        let query = query.filter(|_| target.is_some() || changed.is_none());
+        let target = target.or_else(|| changed.or_else(upcoming).map(SortTarget::from));
         // Without a key, a demo has more to tell with the tree of this node's buckets.
         let room = room.filter(|_| target.is_some() || !scene.knows_all_nodes());
-        // The chart of a join has no rows for what peers have sent since.
-        let last_request = scene.state.log.received().next().map(|(at, _)| at);
-        let has_news = query.and_then(|query| query.finished).is_some_and(|end| last_request > Some(end));
         match (join, room) {
             (Some(join), room) if room.is_none() || !has_news => Some(Self(Figure::Join(join))),
             (_, room) => Some(Self(Figure::Log(LogChart { scene, query, target, room: room? }))),
@@ -108,19 +133,37 @@ impl<'a> Chart<'a> {
     }
 }
 
-impl LogChart<'_> {
+impl<'a> LogChart<'a> {
+    fn narrator<'l>(&'l self, leaves: &'l Leaves<'l>) -> Narrator<'l> {
+        let shown_key = self.target.as_ref().map(|target| target.key.clone());
+        let shown_kind = self.target.as_ref().map(|target| target.kind);
+        Narrator { scene: self.scene, leaves, followed: self.query, shown_key, shown_kind }
+    }
+
+    /// Returns the tree. A stopped demo node is in it only while a visible row is about it.
+    fn leaves(&self, area: Rect) -> Leaves<'a> {
+        let Self { scene, query, room, .. } = *self;
+        let size = Size::new(area.width, to_u16(room.fork_rows()));
+        let leaves = Leaves::new(scene, self.target.clone(), query, size, &HashSet::new());
+        if scene.demo.count(LifecycleState::Stopped) == 0 {
+            return leaves;
+        }
+        let height = usize::from(area.height).saturating_sub(1 + leaves.height(room.extras(&leaves)));
+        let mut stopped = rows::visible_nodes(&self.narrator(&leaves), height);
+        stopped.retain(|node| scene.is_stopped(node));
+        if stopped.is_empty() { leaves } else { Leaves::new(scene, self.target.clone(), query, size, &stopped) }
+    }
+
     fn draw(self, canvas: &mut Canvas, area: Rect) -> Legend {
-        let Self { scene, query, target, room } = self;
-        let shown_key = target.as_ref().map(|target| target.key.clone());
-        let leaves = Leaves::new(scene, target, query, area.width.into(), room.fork_rows());
+        let Self { scene, query, room, .. } = self;
+        let leaves = self.leaves(area);
         let extras = room.extras(&leaves);
         let rest = canvas.write_above(area, headline::lines(scene, query, &leaves, extras, area.width.into()));
 
         let width = to_u16(leaves.width());
         let centered = Rect { x: rest.x + (rest.width - width) / 2, width, ..rest };
         let (top, bottom) = split_top(centered, to_u16(leaves.height(extras)));
-        let narrator = Narrator { scene, leaves: &leaves, followed: query, shown_key };
-        let scroll_limit = rows::draw(canvas, bottom, &narrator);
+        let scroll_limit = rows::draw(canvas, bottom, &self.narrator(&leaves));
         canvas.drawn.queries_figure = QueriesFigure::Chart;
         canvas.drawn.chart = ChartStatus::Shown { scroll_limit };
 
@@ -137,7 +180,8 @@ fn largest_size(window: Rect, scene: &Scene) -> Size {
 /// Returns whether the user or a script has asked for another figure.
 pub(super) fn needs_lookup(scene: &Scene) -> bool {
     let ui = scene.ui;
-    is_browsed(scene) || ui.lookup_view() != LookupView::Diagram || ui.guess().is_some() || scene.hides.idle_hint
+    let has_other_figure = scene.hides.idle_hint && scene.chart_size.is_none();
+    is_browsed(scene) || ui.lookup_view() != LookupView::Diagram || ui.guess().is_some() || has_other_figure
 }
 
 /// Returns the query that the headline is about, and the key of the tree.

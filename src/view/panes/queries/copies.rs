@@ -27,7 +27,10 @@ use kadscope_engine::{
     dht::{Key, Kind},
     event::{NodeIndex, RecordKind},
     format::{count_to_f64, inflect, pluralize},
-    state::records::holders::{Holding, Subject},
+    state::{
+        demo::{DemoNode, DistanceOrder, NodeRole},
+        records::holders::{Holding, Subject},
+    },
 };
 
 /// The width of a remaining time such as `59:55`, and of the blank after it.
@@ -56,7 +59,25 @@ pub(super) fn detail(scene: &Scene, key: &Key, width: u16) -> Detail {
     Detail { title: Vec::new(), lines: page.lines, legend }
 }
 
-/// Returns the k closest nodes, all other holders, and the stopped recipients of the last `put`, closest first.
+/// Returns the running sybils and liars that are closer to the key than the last of the k closest honest nodes.
+fn closer_attackers<'a>(
+    scene: &Scene<'a>,
+    key: &Key,
+    last: Option<NodeIndex>,
+) -> impl Iterator<Item = NodeIndex> + use<'a> {
+    let demo = scene.demo;
+    let nodes = demo.by_distance(key.position(), DistanceOrder::ClosestFirst, None);
+    nodes
+        .take_while(move |index| Some(*index) != last)
+        .filter(move |index| attacker_label(&demo.nodes[*index]).is_some())
+}
+
+fn attacker_label(node: &DemoNode) -> Option<&'static str> {
+    node.role_label().filter(|_| matches!(node.role, NodeRole::Sybil | NodeRole::Liar))
+}
+
+/// Returns the k closest honest nodes, up to k closer attackers, all other holders, and the stopped recipients of the
+/// last `put`, closest first.
 fn rows(scene: &Scene, key: &Key) -> Vec<NodeRow> {
     let Scene { state, demo, .. } = *scene;
     let target = key.position();
@@ -75,7 +96,8 @@ fn rows(scene: &Scene, key: &Key) -> Vec<NodeRow> {
     let recipients = puts.max_by_key(|query| query.id).into_iter().flat_map(|query| &query.acknowledged_by);
     let stopped = recipients.filter(|peer| scene.is_stopped(peer)).filter_map(|peer| demo.index_of(peer));
 
-    let mut indices: Vec<NodeIndex> = closest.iter().copied().chain(holders).chain(stopped).collect();
+    let attackers = closer_attackers(scene, key, closest.last().copied()).take(state.session.k);
+    let mut indices: Vec<NodeIndex> = closest.iter().copied().chain(holders).chain(stopped).chain(attackers).collect();
     indices.sort_by_cached_key(|index| demo.nodes[*index].position.distance(&target));
     indices.dedup();
     let to_row = |index| NodeRow {
@@ -93,11 +115,17 @@ fn answer(scene: &Scene, key: &Key, rows: &[NodeRow]) -> Answer {
         return Answer::new(format!("No node holds {label}."), "");
     }
 
-    let closest_count = rows.iter().filter(|row| row.rank.is_some()).count();
-    let explanation = match rows.iter().filter(|row| row.rank.is_some() && row.holding != Holding::Copy).count() {
-        0 => format!("Each of the {closest_count} closest nodes has a copy."),
-        missing => format!("Of the {closest_count} closest, {missing} {} no copy.", inflect(missing, "has", "have")),
+    let ranked = || rows.iter().filter(|row| row.rank.is_some());
+    let attackers = closer_attackers(scene, key, ranked().next_back().map(|row| row.index)).count();
+    let closest = format!("{} closest{}", ranked().count(), if attackers > 0 { " honest" } else { "" });
+    let mut explanation = match ranked().filter(|row| row.holding != Holding::Copy).count() {
+        0 => format!("Each of the {closest} nodes has a copy."),
+        missing => format!("Of the {closest} nodes, {missing} {} no copy.", inflect(missing, "has", "have")),
     };
+    if attackers > 0 {
+        let verb = inflect(attackers, "is", "are");
+        explanation = format!("{} {verb} closer. {explanation}", pluralize(attackers, "attacker"));
+    }
     let verb = inflect(holder_count, "holds", "hold");
     Answer::new(format!("{} {verb} {label}.", pluralize(holder_count, "node")), explanation)
 }
@@ -125,6 +153,7 @@ fn columns<'a>(scene: &'a Scene<'a>, key: &'a Key) -> Columns<'a, NodeRow> {
         .with(
             Column::text("expires in").expendability(2).width(TIME_WIDTH + 6).up_to(TIME_WIDTH + MAX_GAUGE_WIDTH),
             move |row, width| match demo.value_expiry(row.index, key) {
+                _ if attacker_label(&demo.nodes[row.index]).is_some() => Line::default(),
                 Some(expires_at) => countdown(scene, expires_at.since(scene.now), width),
                 None if is_publisher(row) => Line::raw("never"),
                 None => Line::default(),
@@ -133,6 +162,8 @@ fn columns<'a>(scene: &'a Scene<'a>, key: &'a Key) -> Columns<'a, NodeRow> {
         .with(Column::text("role").expendability(4).title("").width(9), move |row, _| {
             if is_publisher(row) {
                 "publisher"
+            } else if let Some(label) = attacker_label(&demo.nodes[row.index]) {
+                label
             } else if demo.started_after_record(row.index, RecordKind::Value, key) {
                 "newcomer"
             } else {

@@ -1,7 +1,5 @@
 //! What the Queries pane shows in place of a lookup: the map of this node's buckets, or a figure that a lesson asks for.
 
-use std::time::Duration;
-
 use ratatui::{
     layout::Rect,
     style::Style,
@@ -42,9 +40,6 @@ const MAX_FULL_MESH_SIZE: usize = 64;
 const SMALL_K: usize = 4;
 /// The hint suggests no key that is longer than this, such as a hash in hex.
 const MAX_TYPED_KEY_CHARS: usize = 32;
-/// The longest record TTL for which a lesson shows a countdown for each copy. With a longer TTL, the countdown would
-/// barely move, so the lesson shows the copies on the map instead.
-const MAX_SHOWN_TTL: Duration = Duration::from_secs(3_600);
 
 pub(super) const OWN_TREE_TITLE: &str = "your tree";
 
@@ -157,7 +152,7 @@ impl LessonFigure {
     /// Returns the figure that the current caption asks for, if it can be shown in `area`.
     pub(crate) fn new(scene: &Scene, area: Rect) -> Option<Self> {
         let Scene { state, demo, ui, .. } = *scene;
-        if demo.is_starting() {
+        if demo.is_starting() || scene.chart_size.is_some() {
             return None;
         }
         let record = ui.active_script()?.figure_record(state);
@@ -169,7 +164,7 @@ impl LessonFigure {
             Spotlight::Bucket(cpl) if !scene.hides.details => Some(Self::Bucket(cpl)),
             Spotlight::Copies if scene.knows_all_nodes() => {
                 let record = record?;
-                let counts_down = record.kind == RecordKind::Value && state.session.record_ttl <= MAX_SHOWN_TTL;
+                let counts_down = record.kind == RecordKind::Value && scene.counts_down();
                 if counts_down && !scene.hides.holders && !ui.is_in_tour() {
                     Some(Self::Countdown(record.key))
                 } else {

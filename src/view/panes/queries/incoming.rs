@@ -162,7 +162,7 @@ pub(super) fn describe(scene: &Scene, request: &Received) -> String {
         (RpcKind::PutValue, _) => format!("sent {key}"),
         (RpcKind::AddProvider, _) => format!("provides {key}"),
         (RpcKind::GetValue, Some(Reply::Value)) => format!("fetched {key}"),
-        (RpcKind::GetValue, Some(_)) => format!("requested {key}, not stored here"),
+        (RpcKind::GetValue, Some(_)) => format!("asked for {key}"),
         (RpcKind::GetProviders, Some(Reply::Providers(count))) => {
             format!("got {} of {key}", pluralize(count, "provider"))
         }

@@ -4,7 +4,7 @@ use kadscope::{
     ui::{action::Effect, lists::node_list::NodesView},
     view::Colors,
 };
-use kadscope_engine::event::{CommandId, CommandReply};
+use kadscope_engine::event::{CommandId, CommandReply, NodeRoles};
 use kadscope_engine::{command::ScriptVariable, dht::StoredRecord, replay::LinkState};
 
 use super::{
@@ -383,4 +383,31 @@ fn bucket_of_the_key_is_not_marked_while_a_guess_is_due() {
         let table = world.after(Action::Tick).draw(120, 40, &Theme::color()).pane_text(Pane::Buckets);
         assert_eq!(table.contains('◆'), is_marked, "{table}");
     }
+}
+
+#[test]
+fn listing_gives_way_to_the_figure_of_the_next_caption() {
+    let after_changes = |directive: &str| {
+        let script = ["changes", "# Look.", directive, "#! slide"];
+        let mut world = lookups::scored().at_prompt().with_script(&script);
+        world.press(crossterm::event::KeyCode::Enter);
+        world
+    };
+    assert_shows(&after_changes("#! show xor").screen(120, 40), "XOR distance");
+    assert!(after_changes("").ui.top_page().is_some());
+}
+
+#[test]
+fn list_of_copies_names_the_attackers_that_are_closer() {
+    let mut world = showing_figure("copies");
+    let sybils = world.demo.closest(&Key::new("greeting").position(), 2, None);
+    world.demo.set_roles(&Arc::new(NodeRoles { sybils, ..NodeRoles::default() }));
+
+    let screen = world.screen(200, 50);
+    assert_shows(&screen, "2 attackers are closer. Each of the 20 closest honest nodes has a copy.");
+    assert_eq!(
+        screen.lines().filter(|line| line.contains("□ no copy") && line.contains("sybil")).count(),
+        2,
+        "{screen}"
+    );
 }

@@ -142,6 +142,11 @@ fn compare_demo(world: &World, truth: &Truth) -> Comparison {
                     let has_started = change.kind == DemoChangeKind::Started;
                     latest.iter().all(|node| (node.state == LifecycleState::Running) == has_started)
                 }
+                // `life` checks these.
+                (EntryKind::Round(round), _) => {
+                    changed_nodes.extend(round.copies.iter().map(|copy| copy.peer));
+                    true
+                }
                 (EntryKind::Request(..), Some(query)) if let Some(request) = group.report(entry) => {
                     let is_outdated =
                         has_removal || changed_nodes.contains(&request.to) || written_keys.contains(&query.key);

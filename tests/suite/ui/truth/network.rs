@@ -40,6 +40,7 @@ use crate::common::{
 pub(super) const RETRY_INTERVAL: Duration = Duration::from_millis(100);
 const IDS: &str = "1,4,7,10,11,13,14";
 pub(super) const SHORT_TTL: Duration = Duration::from_secs(20);
+const BRIEF_TTL: Duration = Duration::from_secs(12);
 
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Setup {
@@ -50,6 +51,10 @@ pub(super) enum Setup {
     Demo,
     DemoWithIds,
     DemoWithGuests,
+    /// A demo whose copies expire, and are republished, within seconds.
+    BriefDemo {
+        has_ids: bool,
+    },
 }
 
 /// The clock of all screens.
@@ -115,11 +120,16 @@ impl Network {
             race_count: 0,
             dir: temp_dir(),
         };
-        if matches!(setup, Setup::Demo | Setup::DemoWithIds | Setup::DemoWithGuests) {
+        if matches!(setup, Setup::Demo | Setup::DemoWithIds | Setup::DemoWithGuests | Setup::BriefDemo { .. }) {
             let mut node = default_node_config();
             node.k = 2;
+            if matches!(setup, Setup::BriefDemo { .. }) {
+                node.record_ttl = BRIEF_TTL;
+                node.republish_interval = BRIEF_TTL / 3;
+            }
             let mut config = demo::Config::new(7, 7, node);
-            config.ids = (setup == Setup::DemoWithIds).then(|| ChosenIds::parse(IDS, Some(4)).expect("valid IDs"));
+            let has_ids = matches!(setup, Setup::DemoWithIds | Setup::BriefDemo { has_ids: true });
+            config.ids = has_ids.then(|| ChosenIds::parse(IDS, Some(4)).expect("valid IDs"));
             if setup == Setup::DemoWithGuests {
                 config.tcp_ip = Some([127, 0, 0, 1].into());
                 config.node.k = 20;
@@ -317,6 +327,10 @@ impl Drop for Network {
             Setup::Demo => "demo 7 --seed 7 --k 2".to_owned(),
             Setup::DemoWithGuests => format!("demo 7 --seed 7 --tcp=127.0.0.1, and guests with {regular}"),
             Setup::DemoWithIds => format!("demo --ids {IDS} --bits 4 --seed 7 --k 2"),
+            Setup::BriefDemo { has_ids } => {
+                let nodes = if has_ids { format!("--ids {IDS} --bits 4") } else { "7".to_owned() };
+                format!("demo {nodes} --seed 7 --k 2 --record-ttl {BRIEF_TTL:?} --republish {:?}", BRIEF_TTL / 3)
+            }
         };
         print_captured(&format!("To repeat this, start kadscope with {options}:\n  {}", self.steps.join("\n  ")));
         print_captured(&format!("The recordings are in {}", self.dir.path().display()));

@@ -132,6 +132,7 @@ fn version_and_lan_events() -> Vec<Event> {
     events.push(Event::Truth { query: QUERY_ID, truth });
     events.push(Event::VersionsUnchecked { query: QUERY_ID, peers: vec![peer(2)] });
     events.push(Event::BucketReached { query: QUERY_ID, cpl: 3, skipped: false });
+    events.extend(copy_changes());
 
     let loopback = MdnsInterface {
         address: [127, 0, 0, 1].into(),
@@ -816,4 +817,24 @@ fn command_events() -> Vec<(Event, Derived)> {
     events.extend(OutcomeCode::ALL.map(finished_with_code));
     events.extend([finished(refused_result()), Event::Paused, Event::Resumed, stepped(), stepped()]);
     without_derived(events).collect()
+}
+
+fn copy_changes() -> impl Iterator<Item = Event> {
+    use crate::event::{ChangedCopy, CopyCause, CopyChanges, CopyEffect, RecordKind};
+
+    CopyCause::ALL.into_iter().zip(CopyEffect::ALL.into_iter().cycle()).map(|(cause, effect)| {
+        let is_full = cause == CopyCause::Republish;
+        let copy = ChangedCopy {
+            peer: peer(2),
+            provider: is_full.then(|| peer(3)),
+            effect,
+            is_publisher: is_full,
+            expires_in: is_full.then_some(SHORT_DURATION),
+            fingerprint: is_full.then_some(7),
+            preview: is_full.then(|| "blue".to_owned()),
+        };
+        let kind = if is_full { RecordKind::Provider } else { RecordKind::Value };
+        let (from, round) = is_full.then(|| (peer(3), 1)).unzip();
+        Event::CopiesChanged(Box::new(CopyChanges { key: key(), kind, cause, from, round, copies: vec![copy] }))
+    })
 }

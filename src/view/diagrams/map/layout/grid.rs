@@ -68,6 +68,8 @@ pub(super) enum LeafRow {
     ShortId(IdSpace),
     /// The distance from a short ID to the center. It is in decimal, and also in bits if there is room.
     Distance(IdSpace),
+    /// How long the node's copy will last. Only the chart has this row.
+    TimeLeft,
 }
 
 pub(super) struct Grid<'a> {

@@ -11,7 +11,10 @@
 
 use std::ops::Range;
 
-use ratatui::text::{Line, Span};
+use ratatui::{
+    layout::Size,
+    text::{Line, Span},
+};
 
 use super::{
     columns::{self, Column, Shape},
@@ -65,8 +68,20 @@ pub(in crate::view::diagrams::map) struct LeafLabel {
     pub(crate) name: Span<'static>,
     /// What the node holds, or what is wrong with it.
     pub(crate) words: Span<'static>,
+    /// How long its copy will last.
+    pub(crate) time: Span<'static>,
     /// The node's mark, if the words do not explain it.
     pub(crate) unexplained: Option<Mark>,
+}
+
+/// What the leaves have however small the chart is.
+#[derive(Clone, Copy)]
+pub(in crate::view::diagrams::map) struct LeafDetails {
+    /// Whether chosen IDs are also shown in binary.
+    pub(crate) has_ids: bool,
+    /// Whether "no copy" gets its columns before the responses, which have no times below a caption.
+    pub(crate) prefers_words: bool,
+    pub(crate) has_times: bool,
 }
 
 pub(in crate::view::diagrams::map) struct Lanes {
@@ -76,20 +91,23 @@ pub(in crate::view::diagrams::map) struct Lanes {
     own: PeerId,
     columns: Vec<Column>,
     widths: Widths,
+    details: LeafDetails,
     /// Whether the names take turns on two rows, because some are wider than their leaves.
     is_staggered: bool,
 }
 
 impl Lanes {
-    /// Divides a tree into lanes that fit into `width` columns, and as far as possible into `height` rows above the
+    /// Divides a tree into lanes that fit into the width of `size`, and as far as possible into its height above the
     /// ground. If this node is in a pile, it is taken out of `tree`.
-    pub(crate) fn new(tree: &mut Tree, own: PeerId, width: usize, height: usize) -> Self {
-        let mut columns = columns::choose_lanes(tree, width, height);
+    pub(crate) fn new(tree: &mut Tree, own: PeerId, size: Size, details: LeafDetails) -> Self {
+        let width = usize::from(size.width);
+        let mut columns = columns::choose_lanes(tree, width, size.height.into());
         let count = columns::count_lanes(tree, &columns);
         let names = columns.iter().filter(|column| column.shape == Shape::Leaf).flat_map(|column| column.nodes(tree));
         let name_width = names.map(|(_, node)| node.name.width()).max().unwrap_or(0).min(MIN_NAME_WIDTH);
         let least = if count.piles > 0 { Widths::beside_piles(tree.id_width) } else { Widths::LEAST };
-        let widths = least.grow(count, name_width, width);
+        let wanted = if details.prefers_words && count.piles == 0 { MIN_NAME_WIDTH } else { name_width };
+        let widths = least.grow(count, wanted, width);
 
         let mut lanes = Vec::new();
         let mut start = None;
@@ -100,7 +118,8 @@ impl Lanes {
             start = Some(first + pitch);
         }
         let width = width.min(widths.total(count));
-        Self { list: lanes, width, own, columns, widths, is_staggered: count.piles == 0 && name_width >= widths.leaf }
+        let is_staggered = count.piles == 0 && name_width >= widths.leaf;
+        Self { list: lanes, width, own, columns, widths, details, is_staggered }
     }
 
     /// Returns the columns that a leaf has for words.
@@ -144,8 +163,9 @@ impl Lanes {
         grid.leaf_rows = vec![LeafRow::Claim; 1 + usize::from(self.is_staggered)];
         grid.leaf_rows.push(LeafRow::Id);
         if extras >= Extras::Bits || tree.short_ids().is_some() {
-            grid.leaf_rows.extend(grid.position_rows(1));
+            grid.leaf_rows.extend(grid.position_rows(1 + usize::from(self.details.has_ids)));
         }
+        grid.leaf_rows.extend(self.details.has_times.then_some(LeafRow::TimeLeft));
         grid.label_rows = grid.leaf_rows.len();
         grid
     }
@@ -199,6 +219,7 @@ impl Lanes {
             pile::add_unit(&mut drawing, &grid, index, tops[index]);
         }
         draw_labels(&mut drawing, &grid);
+        label_leaf_rows(&mut drawing, &grid);
         drawing.legend = super::legend(&drawing, &grid);
         drawing
     }
@@ -256,7 +277,11 @@ fn draw_leaf(drawing: &mut Drawing, grid: &Grid, lane: &Lane, label: LeafLabel, 
     for (y, row) in (grid.ground..).zip(&grid.leaf_rows) {
         match row {
             LeafRow::Id => put(y, label.words.clone().into()),
+            LeafRow::TimeLeft => put(y, label.time.clone().into()),
             LeafRow::Claim => {}
+            LeafRow::ShortId(ids) if is_listed && usize::from(ids.bits()) <= lane.span.len() => {
+                put(y, Line::styled(ids.format(ids.id_of(&column.near.sample)), grid.theme.quiet));
+            }
             _ if is_listed => put(y, leaf::format_position(grid, lane.column, *row)),
             _ => {}
         }
@@ -264,6 +289,23 @@ fn draw_leaf(drawing: &mut Drawing, grid: &Grid, lane: &Lane, label: LeafLabel, 
     drawing.marks.extend(label.unexplained);
     let target = if is_listed { grid.node_of(lane.column).and_then(|node| node.on_click) } else { None };
     drawing.on_click(lane.span.clone(), grid.ground - 1..grid.ground + grid.label_rows, target);
+}
+
+/// Says on the left what the rows of numbers are. Without room there, the distances keep their label below the key.
+fn label_leaf_rows(drawing: &mut Drawing, grid: &Grid) {
+    for (y, row) in (grid.ground..).zip(&grid.leaf_rows) {
+        let wordings: &[&str] = match row {
+            LeafRow::ShortId(_) => &["  ID", "ID"],
+            LeafRow::Distance(_) => &["  distance", "distance"],
+            LeafRow::TimeLeft => &["  expires in", "expires in", "expires"],
+            LeafRow::Claim | LeafRow::Id | LeafRow::Bits(_) => continue,
+        };
+        let Some(words) = wordings.iter().find(|words| drawing.is_free(&(0..words.len() + 1), y)) else { continue };
+        drawing.put(0, y, Span::styled(*words, grid.theme.quiet));
+        if let (LeafRow::Distance(_), Some(key), true) = (row, grid.spans.last(), grid.tree.is_around_key()) {
+            drawing.take(key.clone(), y);
+        }
+    }
 }
 
 fn draw_labels(drawing: &mut Drawing, grid: &Grid) {

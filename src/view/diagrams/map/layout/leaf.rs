@@ -51,7 +51,7 @@ fn draw_node(drawing: &mut Drawing, grid: &Grid, index: usize, node: &Node) {
             LeafRow::Claim => Line::styled(format_claim(&node.name, grid.spans[index].len()), name_style(grid, node)),
             LeafRow::Id if has_claim => Line::styled(node.name.id.clone(), theme.quiet),
             LeafRow::Id if y == grid.ground => Line::styled(node.name.id.clone(), name_style(grid, node)),
-            LeafRow::Id => continue,
+            LeafRow::Id | LeafRow::TimeLeft => continue,
             LeafRow::ShortId(ids) => {
                 let id = ids.id_of(&position);
                 let is_repeated = node.name.id == ids.format(id) || grid.spans[index].len() < ids.bits().into();
@@ -74,7 +74,7 @@ pub(super) fn format_position(grid: &Grid, index: usize, row: LeafRow) -> Line<'
             Line::raw(bits::format_distance(ids, position, center))
         }
         LeafRow::Distance(ids) => Line::raw(ids.distance(position, center).to_string()),
-        LeafRow::Claim | LeafRow::Id | LeafRow::ShortId(_) => Line::default(),
+        LeafRow::Claim | LeafRow::Id | LeafRow::ShortId(_) | LeafRow::TimeLeft => Line::default(),
     }
 }
 

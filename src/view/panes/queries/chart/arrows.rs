@@ -15,11 +15,11 @@ use crate::{
 };
 use kadscope_engine::{
     dht::{Direction, Failure, Kind, PeerId, Reply, RpcKind},
-    event::{RecordKind, StoreOutcome},
+    event::{CopyEffect, RecordKind, StoreOutcome},
     format::pluralize,
     state::{
         Query,
-        log::Received,
+        log::{Received, RoundCopy},
         queries::query::{RequestReport, Response, Stage, StoreResult},
     },
 };
@@ -87,6 +87,22 @@ impl Arrow {
         let (from, to) = if direction == Direction::Out { (node, peer) } else { (peer, node) };
         let words = if count == 1 { "got it" } else { "got them" };
         Self::new(from, to, Cargo::Values(count), describe(Outcome::Record, &[words]))
+    }
+
+    pub(super) fn for_copy(sender: PeerId, kind: RecordKind, copy: &RoundCopy) -> Self {
+        let (request, news): (RpcKind, &[&str]) = match kind {
+            RecordKind::Value => (RpcKind::PutValue, &["got a copy", "got it"]),
+            RecordKind::Provider => (RpcKind::AddProvider, &["got a record", "got it"]),
+        };
+        let description = match copy.effect {
+            CopyEffect::New => describe(Outcome::Record, news),
+            CopyEffect::Replaced => describe(Outcome::Record, &["replaced its value", "replaced it"]),
+            CopyEffect::Renewed => describe(Outcome::Record, &["renewed it"]),
+            CopyEffect::Shortened => describe(Outcome::Record, &["now loses it sooner", "shortened it"]),
+            CopyEffect::Unchanged => describe(Outcome::Other, &["had it already", "had it"]),
+            CopyEffect::Gone => describe(Outcome::Failed, &["did not keep it", "not kept"]),
+        };
+        Self::new(sender, copy.peer, Cargo::Request(request), description)
     }
 
     pub(super) fn for_received(node: PeerId, request: &Received) -> Self {

@@ -69,6 +69,10 @@ pub(super) fn full_height(leaves: &Leaves, group: &Group) -> usize {
 /// Returns the newest rows. `groups` are newest first, and more than fit if there are earlier ones.
 pub(super) fn present<'g>(leaves: &Leaves, groups: &'g [Group], height: usize) -> Window<'g> {
     let forms = choose_forms(leaves, groups, height);
+    let spaced_height = || groups.iter().map(|group| full_height(leaves, group)).sum::<usize>();
+    // Rounds are short, so blank lines between them would take a third of the rows.
+    let is_crowded = groups.iter().any(|group| group.is_round) && spaced_height() > height + 1;
+    let gap = if is_crowded { &[][..] } else { &[Row::Blank] };
     let mut blocks: Vec<Vec<Row>> = Vec::new();
     let mut room = height;
     for (group, form) in groups.iter().zip(&forms) {
@@ -83,13 +87,13 @@ pub(super) fn present<'g>(leaves: &Leaves, groups: &'g [Group], height: usize) -
             // Some of an earlier query's holders would be taken for all of them.
             block = rows_of(leaves, group, Form::Results, if blocks.is_empty() { room } else { 1 });
         }
-        room = room.saturating_sub(block.len() + 1);
+        room = room.saturating_sub(block.len() + gap.len());
         blocks.push(block);
     }
 
     let has_earlier = blocks.len() < groups.len();
     blocks.reverse();
-    let mut rows = blocks.join(&Row::Blank);
+    let mut rows = blocks.join(gap);
     if rows.len() < height {
         rows.insert(0, Row::Blank);
     }
@@ -186,7 +190,7 @@ fn is_lookup(arrow: &Arrow) -> bool {
 fn count_folded(group: &Group, shown: &[&Arrow], has_cut_off_row: bool) -> Folded {
     let count = group.arrows.len() - shown.len();
     let lookup_count = group.arrows.iter().filter(|arrow| is_lookup(arrow)).count();
-    if count == 0 || !group.is_query() {
+    if count == 0 || !(group.is_query() || group.is_round) {
         Folded::Nothing
     } else if shown.is_empty() && !has_cut_off_row {
         Folded::All(count)

@@ -1,5 +1,7 @@
 //! Describes the entries of the log as groups of rows: a title, and the arrows or marks that belong to it.
 
+use std::collections::BTreeSet;
+
 use ratatui::{style::Style, text::Span};
 
 use super::arrows::{Arrow, Referrals, has_arrow, mark_path};
@@ -14,6 +16,7 @@ use crate::{
 };
 use kadscope_engine::{
     dht::{Direction, Key, PeerId, Reply, Timestamp},
+    event::RecordKind,
     format::pluralize,
     state::{
         Query,
@@ -36,6 +39,8 @@ pub(super) struct Group {
     pub(super) marks: Option<Marks>,
     /// Whether the arrows are labeled with their hops.
     pub(super) has_hops: bool,
+    /// Whether the demo network has reported it, about the copies of a record.
+    pub(super) is_round: bool,
 }
 
 /// The requests of a lookup that had no result when it ended.
@@ -66,6 +71,7 @@ pub(super) struct Narrator<'a> {
     pub(super) leaves: &'a Leaves<'a>,
     pub(super) followed: Option<&'a Query>,
     pub(super) shown_key: Option<Key>,
+    pub(super) shown_kind: Option<RecordKind>,
 }
 
 impl Narrator<'_> {
@@ -80,12 +86,14 @@ impl Narrator<'_> {
             cut_off: CutOff::default(),
             marks: None,
             has_hops: false,
+            is_round: false,
         };
         match (&entries.entries[entries.entries.len() - 1].kind, entries.query) {
             (_, Some(query)) => self.query(query, entries, blank),
             (EntryKind::Received(newest), _) => self.received(newest, entries, blank),
             (EntryKind::Turnover(newest), _) => self.turnover(newest, entries, blank),
             (EntryKind::Copy(newest), _) => self.copy_change(newest, entries, blank),
+            (EntryKind::Round(newest), _) => self.rounds(newest, entries, blank),
             (EntryKind::Demo(change), _) => self.demo_change(change, blank),
             (EntryKind::Query(_) | EntryKind::Request(..), None) => blank,
         }
@@ -107,19 +115,19 @@ impl Narrator<'_> {
             .is_some_and(|(followed, query)| followed.id == query.id && self.is_listed(query, entries))
     }
 
-    fn is_other_key(&self, key: &Key) -> bool {
+    pub(super) fn is_other_key(&self, key: &Key) -> bool {
         self.shown_key.as_ref().is_some_and(|shown| shown.bytes() != key.bytes())
     }
 
     /// Leaves only a gray title. Under the tree of another key, arrows would seem to lead away from their own.
-    fn set_aside(&self, group: Group) -> Group {
+    pub(super) fn set_aside(&self, group: Group) -> Group {
         let style = self.scene.theme.quiet;
         let glyph = group.glyph.style(style);
         Group { glyph, style, arrows: Vec::new(), cut_off: CutOff::default(), marks: None, ..group }
     }
 
     /// Returns a sentence about `count` nodes with the names of `nodes` if those are all, and then with their number.
-    fn titles_about(&self, nodes: &[PeerId], count: usize, predicate: &str) -> Vec<String> {
+    pub(super) fn titles_about(&self, nodes: &[PeerId], count: usize, predicate: &str) -> Vec<String> {
         let mut titles = Vec::new();
         if nodes.len() == count && (count <= MAX_NAMED || !self.leaves.has_piles()) {
             let names: Vec<String> = nodes.iter().map(|node| self.leaves.name(node)).collect();
@@ -189,8 +197,18 @@ impl Narrator<'_> {
             _ => None,
         });
         let count = run.clone().map(|request| request.count).sum();
-        let mut predicate = if count == 1 {
+        let mut senders: Vec<PeerId> = Vec::new();
+        for request in run.clone() {
+            if !senders.contains(&request.from) {
+                senders.push(request.from);
+            }
+        }
+        let keys: BTreeSet<&[u8]> = run.clone().filter_map(|request| Some(request.key.as_ref()?.bytes())).collect();
+        let has_only_missed = run.clone().all(Received::is_miss);
+        let mut predicate = if count == 1 || (has_only_missed && keys.len() == 1) {
             incoming::describe(self.scene, newest)
+        } else if has_only_missed {
+            format!("asked for {}", pluralize(keys.len(), "key"))
         } else if run.clone().all(Received::is_stored) {
             format!("stored {}", pluralize(count, "value"))
         } else if run.clone().all(|request| request.reply == Some(Reply::Value)) {
@@ -204,7 +222,7 @@ impl Narrator<'_> {
 
         let number = if self.is_own(entries) { newest.number } else { None };
         let group = Group {
-            titles: self.titles_about(&[newest.from], 1, &predicate),
+            titles: self.titles_about(&senders, senders.len(), &predicate),
             target: number.map(|number| ClickTarget::Row(Pane::Requests, Row::Request(number), None)),
             arrows: Vec::from_iter((count == 1).then(|| Arrow::for_received(entries.node(), newest))),
             ..blank

@@ -14,7 +14,10 @@ use crate::view::{
     panes::queries::idle,
     widgets::{line, names::MAX_NAMED, text},
 };
-use kadscope_engine::{dht::Kind, state::Query};
+use kadscope_engine::{
+    dht::Kind,
+    state::{Query, log::Round},
+};
 
 const MAX_LINES: usize = 3;
 
@@ -64,7 +67,9 @@ fn narrate(scene: &Scene, query: Option<&Query>, leaves: &Leaves) -> Option<Vec<
     let query = query?;
     let has_failed_to_store = query.kind.stores() && !query.is_successful();
     // Without a record, the tree has no sentence of its own, so the headline stays, and says that it is history.
-    if !has_failed_to_store && query.kind != Kind::Closest && lookup::is_outdated(scene, query, &[]) {
+    let is_news = |round: &Round| round.key == query.key && !round.is_routine();
+    let has_news = query.finished.is_some_and(|end| scene.state.log.rounds_since(end).any(is_news));
+    if !has_failed_to_store && query.kind != Kind::Closest && (has_news || lookup::is_outdated(scene, query, &[])) {
         return None;
     }
     let lookup = query.lookup()?;

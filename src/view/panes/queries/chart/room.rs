@@ -53,7 +53,10 @@ impl Room {
             ..=MAX_K => MAX_REAL_NODES,
             _ => MAX_NAMED_LEAVES,
         };
-        let size = count_nodes(scene, limit)?;
+        let size = count_nodes(scene, limit)?.max(planned_size(scene));
+        if size > limit {
+            return None;
+        }
         let levels = size.next_power_of_two().ilog2() as usize;
         let room = Self { height: space.height.into(), lookup_rows: levels + k.min(size - 1) };
 
@@ -75,6 +78,12 @@ impl Room {
         };
         ROWS_BESIDE_EXTRAS.into_iter().find(fits).map_or(Extras::None, |(extras, _)| extras)
     }
+}
+
+/// Returns the most nodes that a script will have, if it asks for the chart. No `spawn` of it then changes its figure.
+fn planned_size(scene: &Scene) -> usize {
+    let script = scene.ui.active_script().filter(|_| scene.chart_size.is_some() && scene.knows_all_nodes());
+    script.map_or(0, |script| scene.demo.initial_size.saturating_add(script.spawn_count()))
 }
 
 /// Returns the width for a leaf per node, or else for this node, the k closest, and a pile per branch beyond them.

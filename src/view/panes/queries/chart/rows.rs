@@ -42,15 +42,11 @@ type Piece = (usize, Line<'static>);
 /// Draws the rows, and returns how far they can be scrolled.
 pub(super) fn draw(canvas: &mut Canvas, area: Rect, narrator: &Narrator) -> usize {
     let Narrator { scene, leaves, .. } = *narrator;
-    let scroll = scene.ui.chart_scroll();
     // The last row says that there are later ones.
-    let (area, last_row) = split_top(area, area.height.saturating_sub(scroll.is_some().into()));
+    let (area, last_row) = split_top(area, area.height.saturating_sub(scene.ui.chart_scroll().is_some().into()));
     let height = usize::from(area.height);
     let (later, groups) = describe_newest(narrator, height);
-    let window = match scroll {
-        Some(scroll) => fold::scrolled(leaves, &groups, height, scroll.rows),
-        None => fold::present(leaves, &groups, height),
-    };
+    let window = choose_window(narrator, &groups, height);
 
     let mut painter = Painter::new(scene, leaves);
     let hidden = later.iter().filter_map(|group| group.marks.as_ref());
@@ -69,6 +65,26 @@ pub(super) fn draw(canvas: &mut Canvas, area: Rect, narrator: &Narrator) -> usiz
     window.scroll_limit
 }
 
+fn choose_window<'g>(narrator: &Narrator, groups: &'g [Group], height: usize) -> Window<'g> {
+    match narrator.scene.ui.chart_scroll() {
+        Some(scroll) => fold::scrolled(narrator.leaves, groups, height, scroll.rows),
+        None => fold::present(narrator.leaves, groups, height),
+    }
+}
+
+/// Returns the nodes that the rows of this height are about.
+pub(super) fn visible_nodes(narrator: &Narrator, height: usize) -> HashSet<PeerId> {
+    let (_, groups) = describe_newest(narrator, height);
+    let mut nodes = HashSet::new();
+    for row in choose_window(narrator, &groups, height).rows {
+        match row {
+            Row::Arrow(_, arrow) => nodes.extend([arrow.from, arrow.to]),
+            _ => nodes.extend(marks_of(&row).into_iter().flat_map(|marks| &marks.nodes)),
+        }
+    }
+    nodes
+}
+
 /// Returns the glyphs at the ends of arrows.
 pub(super) fn legend(scene: &Scene) -> Legend {
     Legend::default().with("●", scene.theme.good, "responded")
@@ -80,6 +96,7 @@ fn describe_newest(narrator: &Narrator, height: usize) -> (Vec<Group>, Vec<Group
     let scroll = narrator.scene.ui.chart_scroll();
     let mut needed = height + scroll.map_or(0, |scroll| scroll.rows) + 2;
     let mut has_next_step = scroll.is_none();
+    let mut has_rounds = false;
     let mut later = Vec::new();
     let mut groups = Vec::new();
     for mut entries in narrator.scene.state.log_groups_about(narrator.shown_key.as_ref()) {
@@ -95,8 +112,10 @@ fn describe_newest(narrator: &Narrator, height: usize) -> (Vec<Group>, Vec<Group
             narrator.add_next_step(&mut group);
             has_next_step = false;
         }
-        // A group that is folded keeps its title and a blank line.
-        let rows = if scroll.is_some() { fold::full_height(narrator.leaves, &group) } else { 2 };
+        // A group that is folded keeps its title, and a blank line unless there are rounds.
+        has_rounds |= group.is_round;
+        let rows =
+            if scroll.is_some() { fold::full_height(narrator.leaves, &group) } else { 2 - usize::from(has_rounds) };
         groups.push(group);
         if needed == 0 {
             break;
@@ -165,7 +184,8 @@ impl<'a> Painter<'a> {
                 if let Some(target) = group.target {
                     canvas.add_click_target(area, target);
                 }
-                let age = (!has_note).then(|| text::format_ago(group.at, self.scene.now));
+                // On a web page, the age would be that of the moment at which the page was made.
+                let age = (!has_note && !self.scene.hides.controls).then(|| text::format_ago(group.at, self.scene.now));
                 let age = age.map(|age| self.right_aligned(age, self.scene.theme.quiet));
                 [self.title(group, marks, folded)].into_iter().chain(age).collect()
             }

@@ -181,7 +181,7 @@ impl ArrowRow<'_> {
         let x = self.painter.response_x();
         let width = leaves.width() - x;
         let least = if leaves.has_piles() { MIN_WIDTH_FOR_TIMES_BESIDE_PILES } else { MIN_WIDTH_FOR_TIMES };
-        let shows_time = width >= least || self.arrow.is_slow;
+        let shows_time = (width >= least && scene.chart_size.is_none()) || self.arrow.is_slow;
         let time = if shows_time { self.arrow.time.map(text::format_short_duration) } else { None };
         let room = width - time.as_ref().map_or(0, |time| text::width(time) + TIME_GAP);
 

@@ -101,3 +101,16 @@ fn what_was_not_seen_after_a_switch_is_no_failure() {
         assert_hides(&chart, blame);
     }
 }
+
+#[test]
+fn lookups_that_pass_by_share_a_row_and_do_not_read_as_failures() {
+    let mut world = with_peers(3);
+    put(&mut world, 20.0, 1, 3);
+    for (seconds, peer) in [(40.0, 1), (60.0, 2)] {
+        world.receive(seconds, RpcKind::GetValue, id(peer), Key::new("food"), Some(Reply::Closer(1)));
+    }
+
+    let chart = pane(&world, 160, 45);
+    assert_shows(&chart, "user1, user2 asked for food");
+    assert_hides(&chart, "not stored");
+}
