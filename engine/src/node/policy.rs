@@ -4,14 +4,6 @@
 
 use std::time::Duration;
 
-/// Which bootstraps follow the Kademlia paper, instead of libp2p-kad.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub enum JoinStyle {
-    Libp2p,
-    PaperIfTyped,
-    Paper,
-}
-
 /// The settings in which demo nodes differ from regular nodes.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 #[expect(clippy::struct_excessive_bools, reason = "the flags are independent of each other")]
@@ -23,19 +15,14 @@ pub struct Policy {
     pub extends_kad: bool,
     /// Whether the nodes of a demo network start with converged routing tables instead of bootstrapping.
     pub starts_settled: bool,
-    pub join_style: JoinStyle,
+    /// Whether a bootstrap follows the Kademlia paper, instead of libp2p-kad.
+    pub joins_as_in_paper: bool,
     /// Whether a join sends one request at a time, so that it always gives the same routing table.
     pub joins_in_turns: bool,
     /// The interval between periodic bootstraps, or `None` to disable them.
     pub bootstrap_interval: Option<Duration>,
     /// Whether kad also bootstraps by itself after the node has joined, whenever a small table gains a peer.
     pub refills_table: bool,
-    /// Whether a node that knows at least 20 peers after joining skips the second bootstrap, which kad scheduled while
-    /// the node knew fewer.
-    pub skips_second_bootstrap: bool,
-    /// Whether automatic bootstraps also refresh full buckets. Such a refresh adds no peers, and only makes kad dial
-    /// the oldest entry for each new peer.
-    pub refreshes_full_buckets: bool,
     /// Whether peers discovered through identify or mDNS are offered to full buckets.
     ///
     /// kad then dials the oldest entry, which sees this node as a new peer and dials its own oldest entry. If all nodes
@@ -73,12 +60,10 @@ impl Policy {
         is_simulated: false,
         extends_kad: true,
         starts_settled: false,
-        join_style: JoinStyle::PaperIfTyped,
+        joins_as_in_paper: true,
         joins_in_turns: false,
         bootstrap_interval: Some(Duration::from_mins(5)),
         refills_table: true,
-        skips_second_bootstrap: true,
-        refreshes_full_buckets: false,
         offers_to_full_buckets: true,
         pending_timeout: Duration::from_secs(60),
         idle_timeout: Duration::from_secs(120),
@@ -97,12 +82,10 @@ impl Policy {
         is_simulated: true,
         extends_kad: false,
         starts_settled: true,
-        join_style: JoinStyle::Paper,
+        joins_as_in_paper: true,
         joins_in_turns: false,
         bootstrap_interval: None,
         refills_table: true,
-        skips_second_bootstrap: true,
-        refreshes_full_buckets: false,
         offers_to_full_buckets: false,
         pending_timeout: Duration::from_secs(10), // long enough for a dial, short enough for a user to wait
         // This must outlast kad's 10-second timeout for a peer. Otherwise, a `provide` that has waited for a silent
@@ -122,9 +105,7 @@ impl Policy {
     pub const PLAIN_DEMO: Self = Self {
         is_simulated: true,
         extends_kad: false,
-        join_style: JoinStyle::Libp2p,
-        skips_second_bootstrap: false,
-        refreshes_full_buckets: true,
+        joins_as_in_paper: false,
         max_kept_peers: 0,
         runs_upkeep: false,
         hands_over: false,

@@ -27,31 +27,6 @@ async fn node_with_full_buckets(policy: Policy) -> Node {
     node
 }
 
-/// Returns whether a bootstrap refreshes the farthest bucket after looking up the node's own ID.
-fn refreshes_farthest_bucket(node: &mut Node) -> bool {
-    let id = node.ctx.kad().bootstrap().expect("peers are known");
-
-    routing::bootstrap::skip_full_buckets(&mut node.ctx);
-    assert!(node.ctx.kad().query(&id).is_some(), "the lookup of this node's own ID always runs");
-    node.ctx.kademlia_mut().finish_lookup(id);
-    node.drain_swarm_events();
-    let is_refreshing = node.ctx.kad().query(&id).is_some();
-
-    node.ctx.kademlia_mut().finish_lookup(id);
-    node.drain_swarm_events();
-    is_refreshing
-}
-
-#[tokio::test]
-async fn automatic_bootstrap_skips_full_buckets() {
-    assert!(!refreshes_farthest_bucket(&mut node_with_full_buckets(Policy::REGULAR).await));
-    assert!(refreshes_farthest_bucket(&mut node_with_full_buckets(Policy::PLAIN_DEMO).await));
-
-    let mut with_free_slots = node_with_full_buckets(Policy::REGULAR).await;
-    with_free_slots.ctx.config.k += 1;
-    assert!(refreshes_farthest_bucket(&mut with_free_slots));
-}
-
 #[tokio::test]
 async fn new_observer_gets_peers_and_quorum_before_the_counters_and_settings_after() {
     let mut node = node_with_full_buckets(Policy::REGULAR).await;

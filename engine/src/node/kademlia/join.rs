@@ -26,9 +26,9 @@ use tokio::{
 use super::{Event, FinishedQuery, Kademlia};
 use crate::{
     dht::{Key, Kind, Position, Rpc},
-    node::{Config, JoinStyle},
+    node::Config,
 };
-use plan::{JoinPlan, find_keys};
+use plan::{JoinPlan, LastRefresh, find_keys};
 use turns::Turns;
 
 /// Without retries, overload strands newcomers: one that has gained no peer is never made to bootstrap again.
@@ -62,12 +62,14 @@ impl Join {
 }
 
 pub(super) struct Joins {
-    style: JoinStyle,
+    is_enabled: bool,
     k: NonZeroUsize,
     running: Vec<Join>,
     /// The latest lookups, each with its join.
     aliases: VecDeque<(QueryId, QueryId)>,
+    max_retries: u8,
     retry_count: u8,
+    last_refresh: Option<LastRefresh>,
     /// This is `None` unless the IDs were chosen.
     turns: Option<Box<Turns>>,
     rng: Rng,
@@ -76,20 +78,24 @@ pub(super) struct Joins {
 impl Joins {
     pub(super) fn new(local_peer: PeerId, config: &Config) -> Self {
         let seed = Position::from_peer(&local_peer).bytes().last_chunk().map_or(0, |bytes| u64::from_le_bytes(*bytes));
+        // A regular node redials and rejoins at its own pace. In an exercise, only commands change the routing tables.
+        let may_retry = !config.policy.recovers_connections && !config.policy.joins_in_turns;
         Self {
-            style: config.policy.join_style,
+            is_enabled: config.policy.joins_as_in_paper,
             k: NonZeroUsize::new(config.k).unwrap_or(NonZeroUsize::MIN),
             running: Vec::new(),
             aliases: VecDeque::new(),
+            max_retries: if may_retry { MAX_RETRIES } else { 0 },
             retry_count: 0,
+            last_refresh: None,
             turns: config.policy.joins_in_turns.then(Box::default),
             rng: if config.policy.is_simulated { Rng::with_seed(seed) } else { Rng::new() },
         }
     }
 
     /// Returns whether a join takes the place of a bootstrap.
-    pub(super) fn replaces(&self, is_typed: bool) -> bool {
-        self.style == JoinStyle::Paper || (is_typed && self.style == JoinStyle::PaperIfTyped)
+    pub(super) fn is_enabled(&self) -> bool {
+        self.is_enabled
     }
 
     /// Returns when the join began that a lookup belongs to.
@@ -127,15 +133,17 @@ impl Kademlia {
         self.joins.aliases.iter().any(|(_, join)| *join == id).then_some(self.joins.k)
     }
 
-    pub(super) fn replace_bootstrap(&mut self, id: QueryId, key: Key, known: Vec<PeerId>, is_typed: bool) {
+    /// `is_ordered` is false if kad has started the bootstrap by itself.
+    pub(super) fn replace_bootstrap(&mut self, id: QueryId, key: Key, known: Vec<PeerId>, is_ordered: bool) {
         self.suppressed_bootstraps.insert(id);
         self.finish_lookup(id);
         // kad does not know that a join is running, and takes its insertions as a reason for another.
-        if !is_typed && !self.joins.running.is_empty() {
+        if !is_ordered && !self.joins.running.is_empty() {
             return;
         }
-        if is_typed {
+        if is_ordered {
             self.joins.retry_count = 0;
+            self.joins.last_refresh = None;
         }
         self.emit(Event::QueryStarted { id, kind: Kind::Bootstrap, key, known });
         let stage = Stage::OwnId(self.start_join_lookup(id, self.local_peer_id));
@@ -155,6 +163,10 @@ impl Kademlia {
 
     fn is_bucket_full(&mut self, key: PeerId) -> bool {
         self.tap.kbucket(key).is_some_and(|bucket| bucket.num_entries() >= self.joins.k.get())
+    }
+
+    fn table_size(&mut self) -> usize {
+        self.tap.kbuckets().map(|bucket| bucket.num_entries()).sum()
     }
 
     /// Ends the refreshes whose buckets have become full, and continues the joins whose keys have been found.
@@ -200,7 +212,10 @@ impl Kademlia {
 
         let neighbors = end.result.as_ref().map_or_default(closest_peers);
         let first = join.plan.first_bucket(neighbors.iter().map(|neighbor| Position::from_peer(&neighbor.peer_id)));
-        let Some(first) = first else { return self.end_join(&join, false) };
+        let table_size = self.table_size();
+        let is_settled =
+            self.joins.last_refresh.is_some_and(|last| last.still_holds(table_size, Instant::now().into_std()));
+        let Some(first) = first.filter(|_| !is_settled) else { return self.end_join(&join, false) };
         let own = Position::from_peer(&self.local_peer_id);
         let mut rng = self.joins.rng.fork();
         let search = spawn_blocking(move || find_keys(own, first, &mut rng));
@@ -216,23 +231,19 @@ impl Kademlia {
                 return self.joins.running.push(join);
             }
         }
+        let refresh = LastRefresh { table_size: self.table_size(), at: Instant::now().into_std() };
+        self.joins.last_refresh = (!join.plan.has_failed()).then_some(refresh);
         self.end_join(&join, false);
     }
 
     fn end_join(&mut self, join: &Join, timed_out: bool) {
         let has_failed = timed_out || join.plan.has_failed();
-        // In an exercise, only commands change the routing tables.
-        let may_retry = self.joins.turns.is_none() && self.joins.retry_count < MAX_RETRIES;
-        if has_failed && may_retry {
+        if !has_failed {
+            self.joins.retry_count = 0;
+        } else if self.joins.retry_count < self.joins.max_retries {
             self.joins.retry_count += 1;
             // With an empty table, kad bootstraps as soon as it has a peer.
             let _ = self.tap.bootstrap();
-        } else {
-            if !has_failed {
-                self.joins.retry_count = 0;
-            }
-            // The join's own insertions have scheduled another one.
-            self.suppress_bootstrap();
         }
         let result = QueryResult::Bootstrap(Ok(BootstrapOk { peer: self.local_peer_id, num_remaining: 0 }));
         let end = QueryEnd { id: join.id, counts: join.counts, result: Some(result) };

@@ -15,6 +15,23 @@ use crate::dht::{PEER_TIMEOUT, PeerId, Phase, Position};
 /// Finding a key in bucket n takes about 2ⁿ hashes.
 const DEEPEST_REFRESH: u16 = 15;
 
+/// As in the paper, a bucket is refreshed at least this often.
+const MAX_REFRESH_INTERVAL: Duration = Duration::from_hours(1);
+
+/// The end of the last join that has refreshed its buckets. Those that it has not filled have too few nodes.
+#[derive(Clone, Copy)]
+pub(super) struct LastRefresh {
+    pub(super) table_size: usize,
+    pub(super) at: Instant,
+}
+
+impl LastRefresh {
+    /// Returns whether a periodic join may end after the lookup of the own ID, because nothing has changed.
+    pub(super) fn still_holds(self, table_size: usize, now: Instant) -> bool {
+        table_size == self.table_size && now.duration_since(self.at) < MAX_REFRESH_INTERVAL
+    }
+}
+
 pub(super) struct JoinPlan {
     own: Position,
     k: usize,
@@ -141,6 +158,14 @@ mod tests {
     fn join_fails_below_a_third_of_the_needed_requests() {
         for (requests, has_failed) in [("aff", false), ("afff", true), ("asss", true), ("annnnn", false), ("s", true)] {
             assert_eq!(after_lookup(requests).has_failed(), has_failed, "{requests}");
+        }
+    }
+
+    #[test]
+    fn buckets_are_refreshed_again_once_the_table_has_changed_or_an_hour_has_passed() {
+        let last = LastRefresh { table_size: 30, at: Instant::now() };
+        for (table_size, minutes, holds) in [(30, 5, true), (29, 5, false), (31, 5, false), (30, 60, false)] {
+            assert_eq!(last.still_holds(table_size, last.at + Duration::from_mins(minutes)), holds);
         }
     }
 
