@@ -70,7 +70,7 @@ pub(crate) use widgets::text::width as display_width;
 
 use ratatui::{
     Frame,
-    layout::Rect,
+    layout::{Rect, Size},
     text::{Line, Span},
 };
 
@@ -94,11 +94,15 @@ const MIN_PICTURE_HEIGHT: u16 = 10;
 const LONG_NOTICE: u16 = 4;
 /// Replaces `LONG_NOTICE` while a caption is shown.
 const LONG_NOTICE_BELOW_CAPTION: u16 = 2;
+/// What surrounds a chart besides the caption: the header, the frame, the result and the prompt.
+const CHART_MARGINS: Size = Size::new(4, 5);
+/// With `--present`, only the legend and the result do.
+const PRESENTED_CHART_MARGINS: Size = Size::new(2, 2);
 
 /// Draws the whole screen.
 pub fn draw(frame: &mut Frame, scene: &Scene) -> FrameInfo {
     let window = frame.area();
-    let scene = &picture::with_chart(scene, window);
+    let scene = &with_chart(scene, window);
     let layout = choose_layout(window, scene);
     let mut canvas = Canvas::new(frame, layout);
     draw_main_screen(&mut canvas, window, scene);
@@ -107,6 +111,16 @@ pub fn draw(frame: &mut Frame, scene: &Scene) -> FrameInfo {
     scene.theme.apply_default_colors(frame.buffer_mut());
     ascii::replace(frame.buffer_mut(), scene.theme.charset);
     drawn
+}
+
+/// Returns the scene with the chart, if its caption asks for one and the window has room below the longest that does.
+fn with_chart<'a>(scene: &Scene<'a>, window: Rect) -> Scene<'a> {
+    if !scene.ui.asks_for_chart() || WindowClass::new(window) != WindowClass::Large {
+        return *scene;
+    }
+    let margins = if scene.ui.is_presenting() { PRESENTED_CHART_MARGINS } else { CHART_MARGINS };
+    let height = window.height.saturating_sub(margins.height + card::height_above_chart(scene, window));
+    Chart::below_caption(scene, Size::new(window.width - margins.width, height)).unwrap_or(*scene)
 }
 
 fn choose_layout(window: Rect, scene: &Scene) -> Layout {

@@ -464,6 +464,7 @@ impl Network {
         };
         self.plan.joined_nodes.insert(node_index);
         let config = if self.paused_joins.remove(&node_index) {
+            self.statistics.follower.lock().on_paused_start(node_index);
             // A node that sleeps with an unchanged table is assumed to have a settled one.
             self.sleep.keep_awake(node_index);
             let table = bootstrap_nodes.into_iter().map(|other| self.plan.table_entry(other)).collect();

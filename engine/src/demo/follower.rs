@@ -47,6 +47,8 @@ pub(super) struct Follower {
     /// The handovers that have been ordered, but not sent yet.
     handovers: HashSet<Pair>,
     round_count: u64,
+    /// The nodes that wait for a `bootstrap` command.
+    paused: HashSet<NodeIndex>,
 }
 
 impl Follower {
@@ -63,7 +65,10 @@ impl Follower {
         if self.target.as_ref() == Some(&target) {
             return None;
         }
-        *self = Self { target: Some(target), round_count: self.round_count, ..Self::default() };
+        self.target = Some(target);
+        self.reported.clear();
+        self.sendings.clear();
+        self.handovers.clear();
         let copies = self.take_changes(demo, None, now);
         self.report(CopyCause::Followed, copies)
     }
@@ -74,8 +79,8 @@ impl Follower {
         }
     }
 
-    pub(super) fn on_sending(&mut self, pair: Pair, query: QueryId, key: &Key, is_typed: bool) {
-        if !self.is_followed(key) || self.sendings.get(&pair).is_some_and(|sending| sending.query == query) {
+    pub(super) fn on_sending(&mut self, pair: Pair, query: QueryId, target: &Target, is_typed: bool) {
+        if self.target() != Some(target) || self.sendings.get(&pair).is_some_and(|sending| sending.query == query) {
             return;
         }
         let sibling = self.sendings.iter().find(|((sender, _), sending)| *sender == pair.0 && sending.query == query);
@@ -132,8 +137,18 @@ impl Follower {
         if has_lost_holder { self.explain(demo, CopyCause::Stop, now) } else { None }
     }
 
+    pub(super) fn on_paused_start(&mut self, node: NodeIndex) {
+        self.paused.insert(node);
+    }
+
+    /// A node that was started paused joins only with its first bootstrap.
+    pub(super) fn on_joined(&mut self, demo: &DemoNetwork, node: NodeIndex, k: usize) -> Option<CopyChanges> {
+        let is_news = self.paused.remove(&node) && self.reported.keys().all(|copy| copy.node != node);
+        if is_news { self.on_started(demo, node, k) } else { None }
+    }
+
     pub(super) fn on_started(&self, demo: &DemoNetwork, node: NodeIndex, k: usize) -> Option<CopyChanges> {
-        let target = self.target.as_ref().filter(|_| !self.reported.is_empty())?;
+        let target = self.target.as_ref().filter(|_| !self.reported.is_empty() && !self.paused.contains(&node))?;
         if !demo.closest(&target.key.position(), k, None).contains(&node) {
             return None;
         }

@@ -19,7 +19,7 @@ use tokio::{
 
 use super::{
     expiry::{ExpiryQueue, RecordAtNode},
-    follower::Follower,
+    follower::{Follower, Target},
 };
 use crate::{
     dht::{Failure, Key, Mode, NodeEvent, RemovalReason, Timestamp, strip_peer_id},
@@ -202,14 +202,19 @@ fn apply_statistic(
                 decimal: demo.has_decimal_ids,
             });
         }
-        Statistic::Joined if demo.ids.is_some() => _ = collector.joined_tx.send(node_index),
-        Statistic::Joined => {}
+        Statistic::Joined => {
+            collector.report_copies(|follower, _| follower.on_joined(demo, node_index, collector.k));
+            if demo.ids.is_some() {
+                let _ = collector.joined_tx.send(node_index);
+            }
+        }
         Statistic::Mode(mode) => demo.nodes[node_index].is_client = mode == Mode::Client,
         Statistic::Connections(count) => demo.nodes[node_index].connection_count = count,
         Statistic::Table(entries) => demo.nodes[node_index].table_size = entries,
         Statistic::RequestReceived => demo.nodes[node_index].requests_served += 1,
-        Statistic::Sending { query, is_typed, key, to } => {
-            collector.follower.lock().on_sending((demo.nodes[node_index].peer, to), query, &key, is_typed);
+        Statistic::Sending { query, is_typed, kind, key, to } => {
+            let target = Target { holding: kind, key };
+            collector.follower.lock().on_sending((demo.nodes[node_index].peer, to), query, &target, is_typed);
         }
         Statistic::Store(event) => {
             apply_store_event(demo, collector, node_index, &event);

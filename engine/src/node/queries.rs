@@ -45,7 +45,7 @@ use crate::{
         Key, Kind, NodeEvent, Outcome, PeerId, Phase, QueryCall, QueryId, Rpc, RpcKind, SizeEstimator,
         name::{display_key, is_ipns},
     },
-    event::{CommandId, Event, Quorum},
+    event::{CommandId, Event, Quorum, RecordKind},
 };
 use copies::{CopyChecks, CopyRound};
 use ipns::IpnsCheck;
@@ -68,6 +68,8 @@ pub(super) struct Queries {
     /// Maps kad's query IDs to the IDs used in events.
     ids: QueryIds,
     commands: RunningCommands,
+    /// The running queries that commands have started, even if their observer has left.
+    typed: HashSet<kad::QueryId>,
     /// The commands that were refused for the limit on queries, and that no warning has counted yet.
     refused_count: usize,
     follow_ups: HashMap<kad::QueryId, FollowUp>,
@@ -167,6 +169,7 @@ impl Queries {
             quorum,
             ids: QueryIds::new(config.query_counter.clone()),
             commands: RunningCommands::default(),
+            typed: HashSet::new(),
             refused_count: 0,
             follow_ups: HashMap::new(),
             peer_lookups: PeerLookups::default(),
@@ -313,8 +316,10 @@ impl Queries {
         if let (RpcKind::PutValue | RpcKind::AddProvider, Phase::Dialing | Phase::Asked { .. }, Some(key)) =
             (rpc.kind, &rpc.phase, &rpc.key)
         {
-            let is_typed = self.follow_ups.contains_key(&id);
-            ctx.report_statistic(|| Statistic::Sending { query: id, is_typed, key: key.clone(), to: rpc.peer });
+            let is_helper = matches!(self.follow_ups.get(&id), Some(FollowUp::Region(_) | FollowUp::Trial(_)));
+            let is_typed = is_helper || self.typed.contains(&id);
+            let kind = if rpc.kind == RpcKind::PutValue { RecordKind::Value } else { RecordKind::Provider };
+            ctx.report_statistic(|| Statistic::Sending { query: id, is_typed, kind, key: key.clone(), to: rpc.peer });
         }
         self.on_region_rpc(ctx, id, rpc);
         self.peer_lookups.on_rpc(ctx, peers, id);
@@ -405,6 +410,7 @@ impl Queries {
         let FinishedQuery { end, timed_out } = finished;
         let QueryEnd { id, counts: [asked, answered, failed], result } = end;
         self.unreported_starts.retain(|query| query.id != id);
+        self.typed.remove(&id);
         let is_bootstrap = matches!(result, Some(QueryResult::Bootstrap(_)));
         if is_bootstrap && !timed_out {
             bootstrap::on_finished(ctx);

@@ -6,7 +6,10 @@ use std::{fmt, sync::Arc};
 
 use libp2p::kad::QueryId;
 
-use crate::dht::{Failure, Key, Mode, Multiaddr, NodeEvent, PeerId};
+use crate::{
+    dht::{Failure, Key, Mode, Multiaddr, NodeEvent, PeerId},
+    event::RecordKind,
+};
 
 /// A change in a node's state that the demo network keeps track of.
 #[derive(Clone, PartialEq, Debug)]
@@ -41,7 +44,7 @@ pub enum Statistic {
     /// A peer could not be reached.
     DialFailed { peer: PeerId, failure: Failure },
     /// A query is about to send a value or a provider record to a peer.
-    Sending { query: QueryId, is_typed: bool, key: Key, to: PeerId },
+    Sending { query: QueryId, is_typed: bool, kind: RecordKind, key: Key, to: PeerId },
     /// The store has added, removed or rejected a record.
     Store(NodeEvent),
 }

@@ -555,12 +555,15 @@ mod tests {
         for (policy, value, expected) in
             [(Policy::DEMO, "blue", 38), (Policy::DEMO, "red", 7), (Policy::PLAIN_DEMO, "blue", 7)]
         {
-            let mut store = Store::new(&Config { policy, ..Config::new(Keypair::generate_ed25519()) }).unwrap();
+            let mut store =
+                Store::new(&Config { policy, ..Config::new(Keypair::generate_ed25519()) }).expect("a store");
             store.requester = Some(peer(1));
             for (value, seconds) in [("blue", 38), (value, 7)] {
-                store.put(Record { expires: expiry(seconds), ..Record::new(key.clone(), value.into()) }).unwrap();
+                store
+                    .put(Record { expires: expiry(seconds), ..Record::new(key.clone(), value.into()) })
+                    .expect("there is room");
             }
-            assert_eq!(store.get(&key).unwrap().expires, expiry(expected), "{value}");
+            assert_eq!(store.get(&key).expect("it is stored").expires, expiry(expected), "{value}");
         }
     }
 }

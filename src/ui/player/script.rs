@@ -13,7 +13,9 @@ use crate::{
     ui::{Spotlight, status_message::StatusMessage},
 };
 use kadscope_engine::{
-    command::{Command, DemoCommand, Expectation, Newcomers, NodeCommand, ScriptVariable, SessionCommand},
+    command::{
+        Command, DemoCommand, Expectation, Newcomers, NodeCommand, ScriptVariable, SessionCommand, command_for_line,
+    },
     dht::{IdSpace, Key, Kind, PeerId, Position, QueryId, SessionInfo, Timestamp},
     event::{CommandId, CuePosition, verdict::OutcomeCode},
     format::list_names,
@@ -174,8 +176,8 @@ impl From<Outline> for Script {
     fn from(outline: Outline) -> Self {
         let spawned = outline.cues.iter().map(|cue| match cue.command() {
             Some(Command::Demo(DemoCommand::Spawn { nodes: Newcomers::Count(count), .. })) => count,
-            Some(Command::Demo(DemoCommand::Spawn { .. })) => 1,
-            _ => 0,
+            // A chosen ID cannot be parsed without the network.
+            _ => command_for_line(&cue.line).is_some_and(|spec| spec.name == "spawn").into(),
         });
         let spawn_count = spawned.fold(0, usize::saturating_add);
         Self { cues: outline.cues.into(), warnings: outline.warnings.into(), spawn_count, ..Self::default() }

@@ -8,7 +8,6 @@ use crate::{
     ui::Row,
     view::{
         Scene,
-        panes::records,
         widgets::{
             canvas::to_u16,
             columns::{Column, Columns},
@@ -194,7 +193,7 @@ fn peer_columns<'a>(
                 (None, _) => Line::default(),
                 _ if former_holders.contains(&copy.peer) => Line::default(),
                 (Some(_), None) => Line::raw("unknown"),
-                (Some(_), Some(remaining)) => Line::raw(records::format_remaining(remaining)),
+                (Some(_), Some(remaining)) => Line::raw(text::format_remaining(remaining)),
             }
         })
         .with(Column::text("rounds").width(rounds_width), |(copy, _), width| {

@@ -9,8 +9,8 @@ use crate::{
     view::{
         Scene,
         panes::records::{
-            EXPIRED_LABEL, copies, detail, expired_copies, format_expiry, format_remaining, format_removal,
-            format_value, item_name, record_style,
+            EXPIRED_LABEL, copies, detail, expired_copies, format_expiry, format_removal, format_value, item_name,
+            record_style,
         },
         widgets::{names, page_writer::PageWriter, query_status, text},
     },
@@ -151,16 +151,21 @@ fn write_schedule(page: &mut PageWriter, scene: &Scene, record: &RecordEntry) {
     let expiry = match record.expires_at {
         None => "never".to_owned(),
         Some(at) if at <= now => EXPIRED_LABEL.to_owned(),
-        Some(at) => format!("in {}", format_remaining(at.since(now))),
+        Some(at) => format!("in {}", text::format_remaining(at.since(now))),
     };
     page.field("expires", &expiry);
     page.optional_field("copies", expired_copies(scene, record));
 
     let resend = match state.records.schedule.next_resend(record, &state.session, now) {
         _ if state.is_unsent(record) => "as soon as a peer can store it; no peer has received it yet".to_owned(),
-        NextResend::At(at) if runs_upkeep(&state.session) => format!("in about {}", format_remaining(at.since(now))),
+        NextResend::At(at) if runs_upkeep(&state.session) => {
+            format!("in about {}", text::format_remaining(at.since(now)))
+        }
         NextResend::At(at) => {
-            format!("in about {} (estimated, because kad does not expose its timers)", format_remaining(at.since(now)))
+            format!(
+                "in about {} (estimated, because kad does not expose its timers)",
+                text::format_remaining(at.since(now))
+            )
         }
         NextResend::Unknown if !scene.knows_settings() => "unknown (kad does not expose its interval)".to_owned(),
         NextResend::Unknown => "time not known".to_owned(),

@@ -5,7 +5,7 @@ pub(crate) mod copies;
 pub(crate) mod detail;
 mod facts;
 
-pub(crate) use facts::{format_remaining, format_value};
+pub(crate) use facts::format_value;
 
 use std::cmp::Reverse;
 
@@ -215,7 +215,7 @@ fn draw_rows(canvas: &mut Canvas, area: Rect, scene: &Scene, rows: Vec<(Row, &Re
         )
         .with(Column::number("republish").expendability(7).width(9).only_if(scene.knows_settings()), |record, _| {
             match state.records.schedule.next_resend(record, &state.session, now) {
-                NextResend::At(at) => format!("~{}", format_remaining(at.since(now))),
+                NextResend::At(at) => format!("~{}", text::format_remaining(at.since(now))),
                 NextResend::Unknown => "not known".to_owned(),
                 NextResend::Never => "–".to_owned(),
             }
@@ -281,7 +281,7 @@ fn ttl_bar(scene: &Scene, record: &RecordEntry, width: usize) -> Line<'static> {
     };
 
     let ttl_secs = state.session.record_ttl.as_secs_f64().max(1.0);
-    let fraction = facts::round_up_remaining(expires.since(now)).as_secs_f64() / ttl_secs;
+    let fraction = text::round_up_remaining(expires.since(now)).as_secs_f64() / ttl_secs;
     let filled = text::bar_columns((fraction * count_to_f64(width)).ceil()).min(width);
     let style = if record.is_highlighted(now) { theme.good.patch(theme.strong) } else { theme.good };
     Line::from(vec![
@@ -302,7 +302,7 @@ pub(crate) fn format_expiry(scene: &Scene, record: &RecordEntry, max_width: usiz
             let labels = [EXPIRED_LABEL, SHORT_EXPIRED_LABEL];
             labels.into_iter().find(|label| text::width(label) <= max_width).unwrap_or_default().to_owned()
         }
-        Some(at) => format_remaining(at.since(scene.now)),
+        Some(at) => text::format_remaining(at.since(scene.now)),
     }
 }
 

@@ -1,15 +1,19 @@
 //! Text helpers for the terminal: escaping, truncating and wrapping at grapheme boundaries, and formatting times.
 
-use std::{borrow::Cow, iter};
+use std::{borrow::Cow, iter, time::Duration};
 
 use ratatui::text::{Line, Span};
 use unicode_segmentation::UnicodeSegmentation;
 
-use kadscope_engine::{dht::Timestamp, state::DemoNetwork};
+use kadscope_engine::{dht::Timestamp, format::format_countdown, state::DemoNetwork};
 
 pub(crate) use kadscope_engine::format::{
     escape, format_age, format_ago, format_interval, format_long_duration, format_session_time, format_short_duration,
 };
+
+/// Remaining times above this threshold are rounded up to a multiple of [`COARSE_STEP_SECS`].
+const COARSE_STEP_THRESHOLD: Duration = Duration::from_secs(60);
+const COARSE_STEP_SECS: u64 = 5;
 
 /// Returns the number of columns that a text takes.
 pub(crate) fn width(text: &str) -> usize {
@@ -207,6 +211,19 @@ pub(crate) fn format_keyspace_share(cpl: u16) -> String {
 /// Formats the progress of a demo network's startup, as in `starting node 5 of 200`.
 pub(crate) fn format_startup_progress(demo: &DemoNetwork) -> String {
     format!("starting node {} of {}", (demo.started_count + 1).min(demo.initial_size), demo.initial_size)
+}
+
+/// Rounds a remaining time up to whole seconds or, above a minute, to a multiple of [`COARSE_STEP_SECS`], so that an
+/// idle screen rarely changes.
+pub(crate) fn round_up_remaining(remaining: Duration) -> Duration {
+    let seconds = remaining.as_secs() + u64::from(remaining.subsec_nanos() > 0);
+    let step = if remaining <= COARSE_STEP_THRESHOLD { 1 } else { COARSE_STEP_SECS };
+    Duration::from_secs(seconds.div_ceil(step) * step)
+}
+
+/// Returns a remaining time as `0:42` or `1:25`, and from an hour on as `47 h`.
+pub(crate) fn format_remaining(remaining: Duration) -> String {
+    format_countdown(round_up_remaining(remaining))
 }
 
 #[cfg(test)]

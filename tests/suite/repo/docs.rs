@@ -357,14 +357,19 @@ fn prompt_examples_are_valid_commands() {
     let mut example_count = 0;
 
     for page in &load_pages() {
+        let mut ids = None;
         for CodeLine { number, text } in
             page.code_block_lines("kadscope").into_iter().chain(page.transcript_lines("> "))
         {
+            if text.starts_with("#!/") {
+                let bits = text.split(' ').skip_while(|word| *word != "--bits").nth(1);
+                ids = bits.and_then(|bits| IdSpace::new(bits.parse().ok()?));
+            }
             if text.is_empty() || text.starts_with('#') {
                 continue;
             }
             example_count += 1;
-            if let Err(error) = parse(text, Context::syntax_only()) {
+            if let Err(error) = parse(text, Context { ids, ..Context::syntax_only() }) {
                 errors.push(format!("{}:{number}: {text}: {error}", page.name()));
             }
         }

@@ -64,6 +64,7 @@ impl Queries {
     ) -> StartResult {
         let id = ctx.kademlia_mut().start_query(start)?;
         self.commands.on_query_created(id, command_id);
+        self.typed.insert(id);
         Ok(id)
     }
 

@@ -47,7 +47,7 @@ impl Log {
         kind: DemoChangeKind,
         now: Timestamp,
     ) -> bool {
-        if self.retold.take_node(peer) || !self.has_demo_command || self.faults.churn_per_minute > 0 {
+        if self.retold.take_node(peer, kind) || !self.has_demo_command || self.faults.churn_per_minute > 0 {
             return false;
         }
         let Some(node) = parse_node_index(name) else { return false };

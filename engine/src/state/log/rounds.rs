@@ -1,8 +1,11 @@
 //! Logs what a demo network reports about the copies of the record that it follows.
 
-use std::{collections::BTreeSet, time::Duration};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    time::Duration,
+};
 
-use super::{Entry, EntryKind, Log, MAX_ENTRIES, QueryRef, Received};
+use super::{DemoChangeKind, Entry, EntryKind, Log, MAX_ENTRIES, QueryRef, Received};
 use crate::{
     dht::{Cause, Key, PeerId, Reply, RpcKind, Timestamp},
     event::{CopyCause, CopyChanges, CopyEffect, RecordKind},
@@ -62,7 +65,7 @@ pub(super) struct Retold {
     /// The automatic queries of selected nodes.
     queries: BTreeSet<QueryRef>,
     /// The nodes whose start or stop is about to be reported again.
-    nodes: BTreeSet<PeerId>,
+    nodes: BTreeMap<PeerId, DemoChangeKind>,
 }
 
 impl Retold {
@@ -84,8 +87,8 @@ impl Retold {
         entry.query().is_some_and(|query| self.queries.contains(&query))
     }
 
-    pub(super) fn take_node(&mut self, node: &PeerId) -> bool {
-        self.nodes.remove(node)
+    pub(super) fn take_node(&mut self, node: &PeerId, kind: DemoChangeKind) -> bool {
+        self.nodes.remove(node) == Some(kind)
     }
 }
 
@@ -133,7 +136,8 @@ impl State {
         }
         for copy in changes.copies.iter().take(MAX_COPIES) {
             if matches!(cause, CopyCause::Stop | CopyCause::Join) && log.retold.nodes.len() < MAX_COPIES {
-                log.retold.nodes.insert(copy.peer);
+                let kind = if cause == CopyCause::Stop { DemoChangeKind::Stopped } else { DemoChangeKind::Started };
+                log.retold.nodes.insert(copy.peer, kind);
             }
             let copies = vec![RoundCopy { peer: copy.peer, effect: copy.effect, is_publisher: copy.is_publisher }];
             log.push_round(Round { key: key.clone(), kind, cause, from, number, copies }, now);

@@ -28,7 +28,6 @@ use crate::{
     ui::{Pane, lists::node_list::SortTarget},
     view::{
         Scene,
-        panes::records::format_remaining,
         widgets::{
             canvas::Canvas,
             frame::Legend,
@@ -124,7 +123,10 @@ fn choose_others(scene: &Scene, center: Position, width: usize, kept: &HashSet<P
 /// Removes the stopped demo nodes that are not `kept`, and the nodes of a small network for which `width` has no room.
 fn remove_surplus(scene: &Scene, tree: &mut Tree, width: usize, kept: &HashSet<PeerId>) {
     if count_nodes(scene, MAX_NAMED_LEAVES).is_none() {
-        let surplus = tree.nodes.iter().filter(|(_, node)| scene.is_stopped(&node.peer) && !kept.contains(&node.peer));
+        // Farther branches are piles, in which a stopped node takes no column.
+        let first_level = tree.closest.last().map_or(0, Distance::leading_zeros);
+        let near = tree.nodes.iter().take_while(|(distance, _)| distance.leading_zeros() >= first_level);
+        let surplus = near.filter(|(_, node)| scene.is_stopped(&node.peer) && !kept.contains(&node.peer));
         for distance in surplus.map(|(distance, _)| *distance).collect::<Vec<Distance>>() {
             tree.remove(&distance);
         }
@@ -279,7 +281,7 @@ impl<'a> Leaves<'a> {
     fn time_left(&self, node: &PeerId) -> Span<'static> {
         let Scene { theme, now, .. } = *self.scene;
         match self.record.as_ref().and_then(|record| record.expiries.get(node)) {
-            Some(Some(expiry)) => Span::styled(format_remaining(expiry.since(now)), theme.active),
+            Some(Some(expiry)) => Span::styled(text::format_remaining(expiry.since(now)), theme.active),
             Some(None) => Span::styled("never", theme.quiet),
             None => Span::default(),
         }

@@ -13,7 +13,6 @@ use ratatui::text::{Line, Span};
 
 use crate::view::{
     Scene,
-    panes::records::format_remaining,
     widgets::{
         columns::{Column, Columns},
         detail::Detail,
@@ -178,7 +177,7 @@ fn countdown(scene: &Scene, remaining: Duration, width: usize) -> Line<'static> 
     let fraction = remaining.as_secs_f64() / scene.state.session.record_ttl.as_secs_f64().max(1.0);
     let filled = text::bar_columns((fraction * count_to_f64(gauge_width)).ceil()).min(gauge_width);
     Line::from(vec![
-        Span::raw(format!("{:TIME_WIDTH$}", format_remaining(remaining))),
+        Span::raw(format!("{:TIME_WIDTH$}", text::format_remaining(remaining))),
         Span::styled("━".repeat(filled), scene.theme.active),
         Span::styled("─".repeat(gauge_width - filled), scene.theme.frame),
     ])

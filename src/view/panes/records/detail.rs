@@ -4,7 +4,7 @@ use std::cmp::Reverse;
 
 use ratatui::text::{Line, Span};
 
-use super::{copies, facts::format_remaining};
+use super::copies;
 use crate::view::{
     Scene,
     widgets::{
@@ -104,7 +104,7 @@ pub(crate) fn answer(scene: &Scene, record: &RecordEntry) -> Answer {
 
     let expiry = record
         .expires_at
-        .map_or("never expires".to_owned(), |at| format!("expires in {}", format_remaining(at.since(now))));
+        .map_or("never expires".to_owned(), |at| format!("expires in {}", text::format_remaining(at.since(now))));
     match (record.identity.provider(), record.is_own(&state.session.peer)) {
         (Some(_), true) => Answer::new(
             "You provide this key.",
@@ -168,7 +168,7 @@ fn write_facts(page: &mut PageWriter, scene: &Scene, record: &RecordEntry) {
     page.optional_field("sender", record.sender().map(|peer| names::short(scene, &peer)));
 
     let resend = match state.records.schedule.next_resend(record, &state.session, now) {
-        NextResend::At(at) => format!("in about {}", format_remaining(at.since(now))),
+        NextResend::At(at) => format!("in about {}", text::format_remaining(at.since(now))),
         NextResend::Unknown => "time not known".to_owned(),
         NextResend::Never => "not by this node".to_owned(),
     };

@@ -165,6 +165,17 @@ async fn closest_running_holder_hands_a_value_to_a_newcomer() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 1)]
+async fn paused_newcomer_joins_only_with_its_bootstrap() {
+    let mut story = Story::begin(Setup::DemoWithIds, "put 8 hello").await;
+    story.play(&["spawn --paused --peer n4 n9", "be 9"]).await;
+    assert_eq!(rounds(&story.world()), []);
+
+    story.play(&["bootstrap"]).await;
+    story.await_row("n10 handed 1000 to you").await;
+    assert_shows(&story.chart(), "you joined, as one of the 2 closest");
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 1)]
 async fn value_is_republished_until_its_publisher_stops_and_then_expires() {
     let mut story = Story::begin(Setup::BriefDemo { has_ids: true }, "put 8 hello").await;
     story.play(&["spawn --peer n4 n9", "be 10"]).await;
@@ -190,7 +201,13 @@ async fn value_is_republished_until_its_publisher_stops_and_then_expires() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 1)]
 async fn provider_records_have_a_story_too() {
     let mut story = Story::begin(Setup::BriefDemo { has_ids: true }, "provide 8").await;
-    story.await_row("you announced 1000 again").await;
+    story.await_row("n11 renewed it").await;
+    story.await_row("n10 renewed it").await;
+    assert_shows(&story.chart(), "you announced 1000 again");
+    let first = rounds(&story.world()).pop().expect("the record has been announced again");
+    assert_eq!((first.cause, first.copies.len()), (CopyCause::Republish, 2));
+    assert!(first.is_routine(), "{first:?}");
+
     story.play(&["kill 10"]).await;
     story.await_row("n10 stopped, with its record").await;
     story.play(&["unprovide 8"]).await;
@@ -217,13 +234,12 @@ async fn rows_stay_true_under_churn() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 1)]
 async fn stopped_node_keeps_its_leaf_only_while_a_row_is_about_it() {
     let mut story = Story::begin(Setup::DemoWithIds, "put 8 hello").await;
-    story.play(&["kill 14"]).await;
-    let has_leaf = |story: &Story| line_with(&story.chart(), "@ you").contains("n14");
+    story.play(&["kill 7"]).await;
+    let has_leaf = |story: &Story| line_with(&story.chart(), "@ you").contains("n7");
     assert!(has_leaf(&story), "{}", story.chart());
 
-    // Lookups for other keys have only a title.
-    for line in ["forget 14"].into_iter().chain(["get 4"; 40]).chain(["get 7"]) {
-        story.network.play(&format!("demo: {line}")).await;
+    for _ in 0..30 {
+        story.network.play("demo: get 8").await;
     }
     assert!(!has_leaf(&story), "{}", story.chart());
 }

@@ -319,10 +319,11 @@ async fn demo_keeps_its_log_when_another_node_is_selected() {
                 rows.push(format!("{sender}: {}", query.verb()));
             }
             (EntryKind::Demo(change), _) => rows.push(format!("{} {:?}", change.count, change.kind)),
+            (EntryKind::Round(round), _) => rows.push(format!("{} {:?}", round.copies.len(), round.cause)),
             _ => {}
         }
     }
-    assert_eq!(rows, ["0 Healed", "1 CutOff", "1 Started", "you: get", "1 Stopped", "n0: put"]);
+    assert_eq!(rows, ["0 Healed", "1 CutOff", "1 Join", "you: get", "1 Stop", "n0: put"]);
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 1)]

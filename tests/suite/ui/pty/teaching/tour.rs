@@ -60,7 +60,12 @@ fn play_tour(mut session: Terminal, on_caption: impl Fn(&mut Terminal, usize)) -
         deadline.check(|| session.contents());
         let state = wait_for_invitation(&session);
         assert!((1..=2).contains(&state.caption_lines.len()), "{}", session.contents());
-        assert_shows_all_panes(&session);
+        // The chart of the `get` takes the place of all panes.
+        let is_about_get =
+            ["Can you still find", "The value survived"].iter().any(|text| state.caption().contains(text));
+        if !(is_about_get && session.contents().contains("stopped, with their copies")) {
+            assert_shows_all_panes(&session);
+        }
         session.assert_hides("You knew ");
 
         let caption = CAPTIONS.into_iter().find(|caption| state.caption().contains(caption));
