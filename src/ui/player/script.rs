@@ -378,6 +378,11 @@ impl Script {
         !self.is_suspended() && self.current_cue().is_some_and(asks)
     }
 
+    /// Returns the record that the caption of the tour or a lesson is about, even if the user has looked up others.
+    pub fn described_record(&self) -> Option<RecordTarget> {
+        self.current_record().filter(|_| self.is_built_in() && !self.is_exploring())
+    }
+
     /// Returns the captions that ask for the chart.
     pub fn chart_captions(&self) -> impl Iterator<Item = &str> {
         self.cues.iter().filter(|cue| cue.has_chart_before_query()).map(|cue| cue.caption.as_str())

@@ -85,7 +85,10 @@ impl<'a> Chart<'a> {
         if needs_lookup(scene) {
             return None;
         }
-        let (query, target) = subject(scene);
+        let (query, target) = match (subject(scene), described_record(scene)) {
+            ((_, Some(target)), Some(record)) if target.key != record.key => (None, Some(record.into())),
+            (subject, _) => subject,
+        };
         let join = query.and_then(|query| JoinChart::new(scene, query, size));
         let has_rows = scene.chart_size.is_some() || scene.state.log_groups().next().is_some();
         let room = Room::new(size, scene).filter(|_| has_rows);
@@ -182,6 +185,10 @@ pub(super) fn needs_lookup(scene: &Scene) -> bool {
     let ui = scene.ui;
     let has_other_figure = scene.hides.idle_hint && scene.chart_size.is_none();
     is_browsed(scene) || ui.lookup_view() != LookupView::Diagram || ui.guess().is_some() || has_other_figure
+}
+
+fn described_record(scene: &Scene) -> Option<RecordTarget> {
+    scene.chart_size.and(scene.ui.active_script()?.described_record())
 }
 
 /// Returns the query that the headline is about, and the key of the tree.

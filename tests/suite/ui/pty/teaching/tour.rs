@@ -63,7 +63,9 @@ fn play_tour(mut session: Terminal, on_caption: impl Fn(&mut Terminal, usize)) -
         // The chart of the `get` takes the place of all panes.
         let is_about_get =
             ["Can you still find", "The value survived"].iter().any(|text| state.caption().contains(text));
-        if !(is_about_get && session.contents().contains("stopped, with their copies")) {
+        if is_about_get && !session.contents().contains("F2 Peers") {
+            session.assert_shows("hash of “greeting”");
+        } else {
             assert_shows_all_panes(&session);
         }
         session.assert_hides("You knew ");
