@@ -238,9 +238,8 @@ async fn stopped_node_keeps_its_leaf_only_while_a_row_is_about_it() {
     let has_leaf = |story: &Story| line_with(&story.chart(), "@ you").contains("n7");
     assert!(has_leaf(&story), "{}", story.chart());
 
-    story.play(&["forget 7"]).await;
-    for _ in 0..30 {
-        story.network.play("demo: get 8").await;
+    for line in ["partition n4", "heal"].repeat(20) {
+        story.network.play(&format!("demo: {line}")).await;
     }
     assert!(!has_leaf(&story), "{}", story.chart());
 }

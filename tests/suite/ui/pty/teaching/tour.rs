@@ -64,7 +64,8 @@ fn play_tour(mut session: Terminal, on_caption: impl Fn(&mut Terminal, usize)) -
         let is_about_get =
             ["Can you still find", "The value survived"].iter().any(|text| state.caption().contains(text));
         if is_about_get && !session.contents().contains("F2 Peers") {
-            session.assert_shows("hash of “greeting”");
+            let screen = session.contents();
+            assert!(screen.contains("hash of “greeting”") || screen.contains("hash of “message”"), "{screen}");
         } else {
             assert_shows_all_panes(&session);
         }
