@@ -103,7 +103,8 @@ pub(crate) fn count_nodes(scene: &Scene, limit: usize) -> Option<usize> {
 }
 
 /// Returns the other nodes of a small network that get a leaf within `width` columns. Of the expendable peers, those
-/// gone longest give way first, and of a demo's stopped nodes, those farthest from the center.
+/// gone longest give way first. A demo's stopped nodes that are `kept` stay even if that takes a pile, because arrows lead
+/// to them.
 fn choose_others(scene: &Scene, center: Position, width: usize, kept: &HashSet<PeerId>) -> Vec<Position> {
     if scene.knows_all_nodes() {
         let by_distance = scene.demo.by_distance(center, DistanceOrder::ClosestFirst, None);
@@ -111,7 +112,6 @@ fn choose_others(scene: &Scene, center: Position, width: usize, kept: &HashSet<P
             by_distance.map(|index| &scene.demo.nodes[index]).filter(|node| node.peer != scene.state.session.peer);
         let (mut stopped, running): (Vec<_>, Vec<_>) = others.partition(|node| node.state == LifecycleState::Stopped);
         stopped.retain(|node| running.is_empty() || kept.contains(&node.peer));
-        stopped.truncate(leaf_count(Widths::LEAST, width, MAX_NAMED_LEAVES).saturating_sub(1 + running.len()));
         return running.iter().chain(&stopped).map(|node| node.position).collect();
     }
     let (mut expendable, servers): (Vec<&Peer>, Vec<&Peer>) = shown_peers(scene).partition(|peer| is_expendable(peer));

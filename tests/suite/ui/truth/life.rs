@@ -262,3 +262,14 @@ async fn caption_gets_the_chart_where_it_fits_below_the_longest_one() {
         assert!(!has_chart(&[&slide[..], later].concat(), (120, 30)), "{later:?}");
     }
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 1)]
+async fn stopped_node_with_arrows_keeps_a_lifeline_among_more_than_eight() {
+    let mut story = Story::begin(Setup::DemoWithIds, "put 8 hello").await;
+    story.play(&["kill 10", "kill 11", "spawn n2", "spawn n3"]).await;
+
+    let chart = story.chart();
+    for row in ["n10 stored it", "n11 stored it"] {
+        assert_shows(line_with(&chart, row), "▶■");
+    }
+}

@@ -65,7 +65,7 @@ fn play_tour(mut session: Terminal, on_caption: impl Fn(&mut Terminal, usize)) -
             ["Can you still find", "The value survived"].iter().any(|text| state.caption().contains(text));
         if is_about_get && !session.contents().contains("F2 Peers") {
             let screen = session.contents();
-            assert!(screen.contains("hash of “greeting”") || screen.contains("hash of “message”"), "{screen}");
+            assert!(screen.contains("“greeting”: ") || screen.contains("“message”: "), "{screen}");
         } else {
             assert_shows_all_panes(&session);
         }
