@@ -96,7 +96,7 @@ mod slow {
     #[ignore = "waits for the idle timeout: cargo test -- --ignored slow::"]
     fn caption_on_known_peers_holds_after_idle_connections_close() {
         let mut session = Terminal::start_with_size(pty_size(24, 80), KADSCOPE_BIN, &["learn", "buckets"], &[]);
-        play_until(&mut session, "The node now knows");
+        play_until(&mut session, "It now knows");
         session.wait_for_screen("what the caption points to, without any connection", |screen| {
             !screen.contains("● connected") && is_caption_illustrated(screen)
         });
