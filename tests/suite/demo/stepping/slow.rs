@@ -79,18 +79,20 @@ async fn query_with_several_phases_ends_within_ninety_seconds() {
         silent_peers.push(ScriptedPeer::start(|_, _| ScriptedResponse::Unfinished(Vec::new())).await);
     }
 
-    // A bootstrap runs one lookup for the node's own ID, and one for each bucket farther away than the closest
-    // non-empty one. An identity that shares four bits with one of the peers therefore causes at least five lookups.
-    let has_close_peer = |local_id: &PeerId| {
-        let position = Position::from_peer(local_id);
-        silent_peers.iter().any(|silent| Position::from_peer(&silent.peer).common_prefix(&position) >= 4)
-    };
+    let responder = ScriptedPeer::start(|kind, _| ScriptedResponse::Bytes(encode_message(kind, &[]))).await;
+
+    // A bootstrap runs one lookup for the node's own ID, and one for each bucket from that of its farthest neighbor on.
+    // An identity that shares four bits with the only one therefore causes at least six lookups.
+    let has_close_peer =
+        |local_id: &PeerId| Position::from_peer(&responder.peer).common_prefix(&Position::from_peer(local_id)) >= 4;
     let (identity, _, address) = iter::repeat_with(random_identity)
         .find(|(_, local_id, _)| has_close_peer(local_id))
         .expect("the iterator is endless");
     let mut config = node::Config::new(identity);
     config.listen = vec![address];
-    config.initial_table = Some(silent_peers.into_iter().map(|silent| (silent.peer, silent.address)).collect());
+    config.slow_after = node::SlowAfter::Off;
+    let peers = silent_peers.into_iter().chain([responder]);
+    config.initial_table = Some(peers.map(|scripted| (scripted.peer, scripted.address)).collect());
     let mut node = NodeHarness::start_node(config).await;
 
     // Each lookup takes 30 s, because kad queries three peers at a time and waits 10 s for them.

@@ -187,7 +187,7 @@ fn check_counts(world: &World, query: &Query) {
     let unfinished = count(" not needed") + count(" not awaited") + count(" abandoned") + count(" waiting");
     // The result of a store, or what has become of a copy, replaces the response in a peer's row.
     let responses = ["responded", "no value", "named no", "no copy", "has ", "other value", "points to", "provides"];
-    let stores = ["stor", "sent"];
+    let stores = ["stor", "was told"];
     let later_changes = ["now stopped", "left", "had it", "had another", "outdated"];
     let attacks = ["sybil°", "liar°", "discarded°"];
     let results: [(usize, &[&str]); 4] = [

@@ -14,8 +14,8 @@ use crate::{
 };
 
 /// Stops the nodes that hold the value or are about to, and checks that the next caption says so.
-fn stop_holders(session: &mut Terminal, has_started: bool) {
-    session.run("kill closest:4:greeting", if has_started { "interrupted: you stopped nodes" } else { "✓ stopped n" });
+fn stop_holders(session: &mut Terminal) {
+    session.run("kill closest:4:greeting", "interrupted: you stopped nodes");
     // This adds the publisher, unless it is the selected node.
     session.type_line("kill holders:all:greeting");
     session.run("", "press Enter to start over");
@@ -31,7 +31,7 @@ fn tour_starts_over_in_a_fresh_network_with_the_same_options() {
     session.wait_for("demo, 60 nodes");
     session.type_line("tour");
     play_until(&mut session, "stop two of the nodes");
-    stop_holders(&mut session, true);
+    stop_holders(&mut session);
     session.type_keys(key::ENTER);
     session.wait_for_wrapped(FIRST_CAPTION);
     session.wait_for("n0 · demo, 60 nodes");
@@ -103,7 +103,8 @@ mod slow {
         const MAX_STEPS: usize = 30;
 
         let mut session = Terminal::start(&[arguments, &["--latency", "0"]].concat());
-        for step in 0..MAX_STEPS {
+        // Before the first Enter, a demo only offers its tour, which a command then closes.
+        for step in usize::from(arguments[0] == "demo")..MAX_STEPS {
             let mut state = wait_for_invitation(&session);
             for _ in 0..step {
                 move_on(&mut session, &state);
@@ -112,8 +113,7 @@ mod slow {
                     return session.quit();
                 }
             }
-            // Before the first Enter, a demo only offers its tour.
-            stop_holders(&mut session, step > 0 || arguments[0] == "learn");
+            stop_holders(&mut session);
             session.run(
                 "",
                 if arguments[0] == "learn" { "put greeting hello   (press Enter" } else { "Enter to continue" },

@@ -472,11 +472,11 @@ mod slow {
         play_until(&mut session, "A newcomer is now the closest");
         session.wait_for_screen("the closest node without a copy", |screen| {
             let mut rows = screen.lines().zip(screen.lines().skip(1));
-            let leaves = rows.find(|(_, names)| names.contains("n20   ◆ key"));
+            let leaves = rows.find(|(_, names)| names.split_whitespace().collect::<String>().contains("n20◆key"));
             leaves.is_some_and(|(marks, _)| marks.trim_end_matches([' ', '╎', '│']).ends_with('□'))
         });
         play_until(&mut session, "hold the value again");
-        session.wait_for("is on all 4 of its closest");
+        session.wait_for("Stored on the 4 closest");
         session.quit();
     }
 
