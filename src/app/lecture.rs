@@ -297,9 +297,11 @@ impl Presenter {
                 // The event puts the caption into the recording, if there is one.
                 self.commands.hub.emit(Event::Caption(caption.into()));
             }
-            // The chart shows what has happened during a `wait`. Other figures show only the moment that is waited out.
+            // The chart keeps what happens during a `wait`, so it is saved at the end. Other figures would lose it.
             let wait = self.display.with_scene(&self.ui, |scene| scene.ui.active_script()?.remaining_wait(scene.now));
-            if let Some(remaining) = wait.filter(|_| self.ui.asks_for_chart()) {
+            if let Some(remaining) = wait
+                && self.ui.asks_for_chart()
+            {
                 sleep(remaining).await;
                 self.receive_updates().await;
             }

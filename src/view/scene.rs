@@ -9,7 +9,7 @@ use ratatui::layout::Size;
 
 use super::theme::Theme;
 use crate::script::guess::Guess;
-use crate::ui::{Spotlight, Ui};
+use crate::ui::{Script, Spotlight, Ui};
 use hidden::Hidden;
 use kadscope_engine::{
     dht::{Key, MAX_SMALL_NETWORK, PeerId, Timestamp},
@@ -70,6 +70,11 @@ impl<'a> Scene<'a> {
     /// Returns the scene for a part of the screen in which the user looks up IDs, such as a page.
     pub(super) fn with_ids(&self) -> Self {
         Self { shows_ids: true, ..*self }
+    }
+
+    /// Returns the script whose caption has the chart below it.
+    pub(super) fn script_with_chart(&self) -> Option<&'a Script> {
+        self.chart_size.and(self.ui.active_script())
     }
 
     /// Returns whether each copy is shown with the time that it has left.

@@ -19,7 +19,7 @@ use crate::{
 };
 
 /// A lifetime is sent in whole seconds, and its message takes time.
-const TOLERANCE: Duration = Duration::from_millis(1_500);
+const EXPIRY_TOLERANCE: Duration = Duration::from_millis(1_500);
 
 /// The key of a query, and the kind of record that the query is about.
 #[derive(Clone, PartialEq, Eq)]
@@ -148,7 +148,10 @@ impl Follower {
     }
 
     pub(super) fn on_started(&self, demo: &DemoNetwork, node: NodeIndex, k: usize) -> Option<CopyChanges> {
-        let target = self.target.as_ref().filter(|_| !self.reported.is_empty() && !self.paused.contains(&node))?;
+        if self.reported.is_empty() || self.paused.contains(&node) {
+            return None;
+        }
+        let target = self.target()?;
         if !demo.closest(&target.key.position(), k, None).contains(&node) {
             return None;
         }
@@ -190,8 +193,8 @@ fn judge(before: Option<&DemoCopy>, after: &DemoCopy) -> CopyEffect {
     let Some(before) = before else { return CopyEffect::New };
     match (before.expires_at, after.expires_at) {
         _ if before.fingerprint != after.fingerprint => CopyEffect::Replaced,
-        (Some(before), Some(after)) if after.since(before) > TOLERANCE => CopyEffect::Renewed,
-        (Some(before), Some(after)) if before.since(after) > TOLERANCE => CopyEffect::Shortened,
+        (Some(before), Some(after)) if after.since(before) > EXPIRY_TOLERANCE => CopyEffect::Renewed,
+        (Some(before), Some(after)) if before.since(after) > EXPIRY_TOLERANCE => CopyEffect::Shortened,
         (None, Some(_)) => CopyEffect::Shortened,
         _ => CopyEffect::Unchanged,
     }

@@ -40,7 +40,7 @@ fn choose_senders(demo: &DemoNetwork, newcomer: NodeIndex, k: usize) -> BTreeMap
             && holders().all(|holder| holder != newcomer)
             && demo.closest(&position, k, None).contains(&newcomer);
         let closest = holders().filter(is_reachable).min_by_key(|node| demo.nodes[*node].position.distance(&position));
-        if let Some(sender) = closest.filter(|_| is_due) {
+        if is_due && let Some(sender) = closest {
             senders.entry(sender).or_default().push(key.clone());
         }
     }

@@ -380,7 +380,7 @@ impl Script {
 
     /// Returns the record that the caption of the tour or a lesson is about, even if the user has looked up others.
     pub fn described_record(&self) -> Option<RecordTarget> {
-        self.current_record().filter(|_| self.is_built_in() && !self.is_exploring())
+        if self.is_built_in() && !self.is_exploring() { self.current_record() } else { None }
     }
 
     /// Returns the captions that ask for the chart.

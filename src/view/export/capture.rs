@@ -64,7 +64,8 @@ fn render_figure(scene: &Scene, width: u16, height: u16) -> Buffer {
         let (figure, legend_line) = split_top(area, area.height - 1);
         let (compact_area, _) = split_top(figure, MAP_HEIGHT);
         let shows_chart = matches!(shown, QueriesFigure::Chart | QueriesFigure::Join);
-        let scene = &Chart::below_caption(scene, figure.as_size()).filter(|_| shows_chart).unwrap_or(*scene);
+        let with_chart = if shows_chart { Chart::below_caption(scene, figure.as_size()) } else { None };
+        let scene = with_chart.as_ref().unwrap_or(scene);
         let legend = if shows_map && map::fits(compact_area) {
             map::draw_network(canvas, compact_area, scene)
         } else if let Some(lesson_figure) = LessonFigure::new(scene, compact_area) {

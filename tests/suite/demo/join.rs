@@ -11,11 +11,11 @@ use crate::common::{
     process::{run_kadscope, stdout_text},
 };
 
-const K: usize = 4;
+const BUCKET_SIZE: usize = 4;
 
 /// Selects a new node that has yet to join 200 others.
 async fn newcomer() -> NodeHarness {
-    let mut network = NodeHarness::demo(200, |config| config.k = K).await;
+    let mut network = NodeHarness::demo(200, |config| config.k = BUCKET_SIZE).await;
     network.run_ok("spawn --paused").await;
     network.wait_for_demo(|demo| demo.nodes.len() == 201 && demo.nodes[NodeIndex(200)].table_size > 0).await;
     network.select_node(NodeIndex(200)).await;
@@ -31,7 +31,7 @@ fn join_of(network: &NodeHarness) -> &Query {
 fn assert_table_is_complete(network: &NodeHarness) {
     let demo = network.demo.borrow();
     for cpl in 0..16 {
-        let possible = demo.count_running_with_cpl(&network.state.position, cpl).min(K);
+        let possible = demo.count_running_with_cpl(&network.state.position, cpl).min(BUCKET_SIZE);
         assert_eq!(network.state.buckets.get(cpl).map_or(0, |bucket| bucket.entries.len()), possible, "#{cpl}");
     }
 }
@@ -44,7 +44,8 @@ async fn join_fills_every_bucket_with_few_requests() {
 
     assert_table_is_complete(&network);
     let query = join_of(&network);
-    assert!(query.requests < 120 && query.violations.is_empty(), "{result}: {:?}", query.violations);
+    assert!(query.requests < 120, "{result}");
+    assert!(query.violations.is_empty(), "{:?}", query.violations);
     assert_eq!(query.reports().count(), query.requests as usize);
 
     let join = query.join.as_ref().expect("the join has a record");
@@ -59,9 +60,10 @@ async fn second_join_skips_the_full_buckets() {
     network.run_ok("bootstrap").await;
 
     let join = join_of(&network).join.as_ref().expect("the join has a record");
-    assert!(!join.buckets.is_empty() && join.added.is_empty(), "{join:?}");
+    assert!(!join.buckets.is_empty(), "{join:?}");
+    assert!(join.added.is_empty(), "{join:?}");
     for bucket in &join.buckets {
-        let is_full = network.state.buckets.get(bucket.cpl).is_some_and(|bucket| bucket.entries.len() == K);
+        let is_full = network.state.buckets.get(bucket.cpl).is_some_and(|bucket| bucket.entries.len() == BUCKET_SIZE);
         assert_eq!(bucket.is_skipped, is_full, "{bucket:?}");
     }
 }

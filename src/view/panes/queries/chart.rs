@@ -32,7 +32,7 @@ use self::{groups::Narrator, join::JoinChart, room::Room};
 use super::is_browsed;
 use crate::{
     script::variables::RecordTarget,
-    ui::{ChartStatus, LookupView, Spotlight, lists::node_list::SortTarget},
+    ui::{ChartStatus, LookupView, Script, Spotlight, lists::node_list::SortTarget},
     view::{
         Scene,
         diagrams::map::Leaves,
@@ -85,29 +85,26 @@ impl<'a> Chart<'a> {
         if needs_lookup(scene) {
             return None;
         }
-        let (query, target) = match (subject(scene), described_record(scene)) {
-            ((_, Some(target)), Some(record)) if target.key != record.key => (None, Some(record.into())),
-            (subject, _) => subject,
-        };
-        let join = query.and_then(|query| JoinChart::new(scene, query, size));
-        let has_rows = scene.chart_size.is_some() || scene.state.log_groups().next().is_some();
-        let room = Room::new(size, scene).filter(|_| has_rows);
+        let (query, target) = subject(scene);
+        let join = query.and_then(|query| JoinChart::new(scene, query, size)).map(Figure::Join);
+
         // The chart of a join has no rows for what has happened to records since.
         let end = query.and_then(|query| query.finished);
         let round = end.and_then(|end| scene.state.log.rounds_since(end).find(|round| !round.is_routine()));
         let last_request = scene.state.log.received().next().map(|(at, _)| at);
         let has_news = round.is_some() || end.is_some_and(|end| last_request > Some(end));
-
-        let upcoming = || scene.chart_size.and(scene.ui.active_script()?.current_record()).filter(|_| join.is_none());
-        let changed = round.map(|round| RecordTarget { kind: round.kind, key: round.key.clone() });
-        let query = query.filter(|_| target.is_some() || changed.is_none());
-        let target = target.or_else(|| changed.or_else(upcoming).map(SortTarget::from));
-        // Without a key, a demo has more to tell with the tree of this node's buckets.
-        let room = room.filter(|_| target.is_some() || !scene.knows_all_nodes());
-        match (join, room) {
-            (Some(join), room) if room.is_none() || !has_news => Some(Self(Figure::Join(join))),
-            (_, room) => Some(Self(Figure::Log(LogChart { scene, query, target, room: room? }))),
+        if join.is_some() && !has_news {
+            return join.map(Self);
         }
+
+        let (query, target) = match (target, round) {
+            (None, Some(round)) => (None, Some(RecordTarget { kind: round.kind, key: round.key.clone() }.into())),
+            (None, None) if join.is_none() => {
+                (query, scene.script_with_chart().and_then(Script::current_record).map(SortTarget::from))
+            }
+            (target, _) => (query, target),
+        };
+        LogChart::new(scene, query, target, size).map(Figure::Log).or(join).map(Self)
     }
 
     /// Returns whether the chart would be drawn if the Queries pane were zoomed.
@@ -137,6 +134,17 @@ impl<'a> Chart<'a> {
 }
 
 impl<'a> LogChart<'a> {
+    fn new(scene: &'a Scene<'a>, query: Option<&'a Query>, target: Option<SortTarget>, size: Size) -> Option<Self> {
+        // Without a key, a demo has more to tell with the tree of this node's buckets.
+        if target.is_none() && scene.knows_all_nodes() {
+            return None;
+        }
+        if scene.chart_size.is_none() && scene.state.log_groups().next().is_none() {
+            return None;
+        }
+        Some(Self { scene, query, target, room: Room::new(size, scene)? })
+    }
+
     fn narrator<'l>(&'l self, leaves: &'l Leaves<'l>) -> Narrator<'l> {
         let shown_key = self.target.as_ref().map(|target| target.key.clone());
         let shown_kind = self.target.as_ref().map(|target| target.kind);
@@ -187,12 +195,15 @@ pub(super) fn needs_lookup(scene: &Scene) -> bool {
     is_browsed(scene) || ui.lookup_view() != LookupView::Diagram || ui.guess().is_some() || has_other_figure
 }
 
-fn described_record(scene: &Scene) -> Option<RecordTarget> {
-    scene.chart_size.and(scene.ui.active_script()?.described_record())
+/// Returns the query that the headline is about, and the key of the tree. The tour and the lessons keep their own key.
+fn subject<'a>(scene: &Scene<'a>) -> (Option<&'a Query>, Option<SortTarget>) {
+    match (latest_subject(scene), scene.script_with_chart().and_then(Script::described_record)) {
+        ((_, Some(target)), Some(record)) if target.key != record.key => (None, Some(record.into())),
+        (latest, _) => latest,
+    }
 }
 
-/// Returns the query that the headline is about, and the key of the tree.
-fn subject<'a>(scene: &Scene<'a>) -> (Option<&'a Query>, Option<SortTarget>) {
+fn latest_subject<'a>(scene: &Scene<'a>) -> (Option<&'a Query>, Option<SortTarget>) {
     let Scene { state, ui, .. } = *scene;
     let target_of = |query: &Query| (query.kind != Kind::Bootstrap).then(|| ui.target_of(query, state));
     if let Some(query) = latest_query_before_switch(scene) {

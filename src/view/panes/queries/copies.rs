@@ -72,7 +72,7 @@ fn closer_attackers<'a>(
 }
 
 fn attacker_label(node: &DemoNode) -> Option<&'static str> {
-    node.role_label().filter(|_| matches!(node.role, NodeRole::Sybil | NodeRole::Liar))
+    if matches!(node.role, NodeRole::Sybil | NodeRole::Liar) { node.role_label() } else { None }
 }
 
 /// Returns the k closest honest nodes, up to k closer attackers, all other holders, and the stopped recipients of the

@@ -105,7 +105,9 @@ impl BucketLanes {
         let tops: Vec<usize> =
             (0..grid.columns.len()).map(|index| self.draw_column(&mut drawing, &grid, index)).collect();
         forks::draw(&mut drawing, &grid, &tops);
-        if let Some(index) = grid.piles().next().filter(|_| !self.has_names) {
+        if !self.has_names
+            && let Some(index) = grid.piles().next()
+        {
             pile::add_unit(&mut drawing, &grid, index, tops[index]);
             drawing.legend = super::legend(&drawing, &grid);
         }

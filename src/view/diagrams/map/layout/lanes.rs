@@ -165,7 +165,9 @@ impl Lanes {
         if extras >= Extras::Bits || tree.short_ids().is_some() {
             grid.leaf_rows.extend(grid.position_rows(1 + usize::from(self.details.has_ids)));
         }
-        grid.leaf_rows.extend(self.details.has_times.then_some(LeafRow::TimeLeft));
+        if self.details.has_times {
+            grid.leaf_rows.push(LeafRow::TimeLeft);
+        }
         grid.label_rows = grid.leaf_rows.len();
         grid
     }

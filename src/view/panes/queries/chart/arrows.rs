@@ -179,7 +179,10 @@ impl<'a> Referrals<'a> {
         let is_in_lookup = |request: &RequestReport| matches!(request.stage, Stage::Hop(_)) && request.bucket.is_none();
         let drawn = query.reports().filter(|request| is_in_lookup(request) && has_arrow(request));
         let mut asked: Vec<(PeerId, Option<PeerId>)> = drawn.map(|request| (request.to, request.referrer)).collect();
-        if let Some(lookup) = query.lookup().filter(|_| is_followed && query.refreshed_bucket().is_none()) {
+        if is_followed
+            && query.refreshed_bucket().is_none()
+            && let Some(lookup) = query.lookup()
+        {
             let next = next_peers(scene, query).into_iter().filter(|peer| !lookup.has_response_from(peer));
             asked.extend(next.filter_map(|peer| Some((peer, lookup.peer(&peer)?.referrer))));
         }

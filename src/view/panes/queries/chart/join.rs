@@ -44,9 +44,11 @@ pub(super) struct JoinChart<'a> {
 impl<'a> JoinChart<'a> {
     /// Returns `None` unless the query is a join that the user has asked for, and its chart fits.
     pub(super) fn new(scene: &'a Scene<'a>, query: &'a Query, size: Size) -> Option<Self> {
-        let join = query.join.as_deref().filter(|_| query.is_from_command() && !query.has_gaps)?;
         let fits = size.width >= MIN_SIZE.width && size.height >= MIN_SIZE.height;
-        fits.then_some(Self { scene, query, join, size })
+        if !fits || !query.is_from_command() || query.has_gaps {
+            return None;
+        }
+        Some(Self { scene, query, join: query.join.as_deref()?, size })
     }
 
     /// Draws the chart, and returns its legend.

@@ -80,10 +80,12 @@ impl Room {
     }
 }
 
-/// Returns the most nodes that a script will have, if it asks for the chart. No `spawn` of it then changes its figure.
+/// Returns how many nodes a script with the chart can reach, so that its figure stays the same after a `spawn`.
 fn planned_size(scene: &Scene) -> usize {
-    let script = scene.ui.active_script().filter(|_| scene.chart_size.is_some() && scene.knows_all_nodes());
-    script.map_or(0, |script| scene.demo.initial_size.saturating_add(script.spawn_count()))
+    match scene.script_with_chart() {
+        Some(script) if scene.knows_all_nodes() => scene.demo.initial_size.saturating_add(script.spawn_count()),
+        _ => 0,
+    }
 }
 
 /// Returns the width for a leaf per node, or else for this node, the k closest, and a pile per branch beyond them.

@@ -25,8 +25,8 @@ impl Narrator<'_> {
         let round = republishes.last().copied().unwrap_or(newest);
         let blank = Group { is_round: true, ..blank };
         let mut group = match round.from {
-            Some(sender) => self.sending(round, sender, blank),
-            None => self.turn_of_events(round, blank),
+            Some(sender) => self.sent_round(round, sender, blank),
+            None => self.marked_round(round, blank),
         };
 
         let replications = entries.entries.len() - republishes.len();
@@ -61,7 +61,7 @@ impl Narrator<'_> {
     }
 
     /// Describes a round with a sender. Each receiver has an arrow, because one with several heads reads as forwarding.
-    fn sending(&self, round: &Round, sender: PeerId, blank: Group) -> Group {
+    fn sent_round(&self, round: &Round, sender: PeerId, blank: Group) -> Group {
         let Self { scene, leaves, .. } = *self;
         let key = self.key_of(round);
         let predicate = match (round.cause, round.kind) {
@@ -83,7 +83,7 @@ impl Narrator<'_> {
     }
 
     /// Describes a round without a sender. All of its copies have the same effect.
-    fn turn_of_events(&self, round: &Round, blank: Group) -> Group {
+    fn marked_round(&self, round: &Round, blank: Group) -> Group {
         let theme = self.scene.theme;
         let mut nodes: Vec<PeerId> = round.copies.iter().map(|copy| copy.peer).collect();
         nodes.sort_by_key(|node| self.leaves.lane_of(node).map(Lane::x));
@@ -93,7 +93,7 @@ impl Narrator<'_> {
             RecordKind::Provider => ("record", "records", "provider"),
         };
         let is_only_you = nodes == [self.scene.state.session.peer];
-        let belonging = match count {
+        let own_copy = match count {
             _ if is_only_you => format!("your {noun}"),
             1 => format!("its {noun}"),
             _ => format!("their {nouns}"),
@@ -107,23 +107,23 @@ impl Narrator<'_> {
             CopyCause::Stop if count == 1 && round.copies[0].is_publisher => {
                 (vec![format!("{name}, the {role}, stopped")], "×", theme.bad, Some(true))
             }
-            CopyCause::Stop => (about(&[&format!("stopped, with {belonging}")]), "×", theme.bad, Some(true)),
+            CopyCause::Stop => (about(&[&format!("stopped, with {own_copy}")]), "×", theme.bad, Some(true)),
             CopyCause::Join => {
                 let place =
                     format!("{} the {} closest", inflect(count, "as one of", "among"), self.scene.state.session.k);
                 (about(&[&format!("joined, {place}")]), "●", theme.good, Some(false))
             }
             CopyCause::Role if round.copies[0].effect == CopyEffect::Gone => {
-                (about(&[&format!("began to lie about {belonging}")]), "□", theme.active, None)
+                (about(&[&format!("began to lie about {own_copy}")]), "□", theme.active, None)
             }
-            CopyCause::Role => (about(&[&format!("stopped lying about {belonging}")]), "■", theme.mark, None),
-            CopyCause::Expiry if is_only_you => (vec![format!("{belonging} expired")], "□", theme.active, None),
+            CopyCause::Role => (about(&[&format!("stopped lying about {own_copy}")]), "■", theme.mark, None),
+            CopyCause::Expiry if is_only_you => (vec![format!("{own_copy} expired")], "□", theme.active, None),
             CopyCause::Expiry if count == 1 => (vec![format!("{name}'s {noun} expired")], "□", theme.active, None),
             CopyCause::Expiry => {
                 let titles = about(&["expired"]).into_iter().map(|title| format!("the {nouns} of {title}"));
                 (titles.chain([format!("{count} {nouns} expired")]).collect(), "□", theme.active, None)
             }
-            _ => (about(&[&format!("removed {belonging}")]), "□", theme.active, None),
+            _ => (about(&[&format!("removed {own_copy}")]), "□", theme.active, None),
         };
         let glyph = Span::styled(glyph, style);
         Group { glyph: glyph.clone(), titles, marks: Some(Marks { glyph, nodes, were_alive }), ..blank }
