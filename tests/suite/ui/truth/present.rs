@@ -40,7 +40,10 @@ async fn outgrow(command: &str, kind: RecordKind, exit: &str) -> Network {
     assert_shows(&queries(&alice_in(&network, 60).with_pane(Pane::Queries), 80, 24), LOOKUP);
 
     let bob = network.members["bob"].peer();
-    play(&mut network, &["join carol", "join dave", "join erin", exit]).await;
+    play(&mut network, &["join carol", "join dave", "join erin"]).await;
+    // All nodes share this thread. While they join, a round trip can take longer than bob waits for his goodbye.
+    network.await_everywhere(|state| state.has_bootstrapped && state.queries.running_count() == 0).await;
+    network.play(exit).await;
     let has_settled = || {
         let world = alice_in(&network, 0);
         let holders =
