@@ -97,12 +97,13 @@ impl Queries {
     /// Adds a running query. Returns `false` if it is already known to have finished, which happens when a later
     /// snapshot repeats it.
     pub(super) fn on_started(&mut self, query: Query) -> bool {
-        if self.finished.iter().any(|finished| finished.id == query.id && !finished.outcome.unseen) {
-            return false;
+        if let Some(index) = self.finished.iter().position(|finished| finished.id == query.id) {
+            if !self.finished[index].outcome.unseen {
+                return false;
+            }
+            // A snapshot can reveal that a query which was assumed to have ended unobserved is still running.
+            self.finished.remove(index);
         }
-
-        // A snapshot can reveal that a query which was assumed to have ended unobserved is still running.
-        self.finished.retain(|finished| finished.id != query.id || !finished.outcome.unseen);
         self.running.insert(query.id, query);
         true
     }
@@ -152,13 +153,14 @@ impl Queries {
         outcome: Outcome,
         session: &SessionInfo,
         now: Timestamp,
-    ) -> Option<Vec<QueryId>> {
+    ) -> Option<Vec<Arc<Query>>> {
         let mut query = self.running.remove(&id)?;
         let mut dropped = Vec::new();
         query.finish(totals, outcome, &session.peer, now);
+        let is_upkeep = query.is_upkeep;
         self.finished.push_front(Arc::new(query));
         let upkeep = self.finished.iter().enumerate().filter(|(_, query)| query.is_upkeep && query.deferral.is_none());
-        if let Some(excess) = upkeep.map(|(index, _)| index).nth(MAX_FINISHED_UPKEEP_QUERIES) {
+        if is_upkeep && let Some(excess) = upkeep.map(|(index, _)| index).nth(MAX_FINISHED_UPKEEP_QUERIES) {
             dropped.extend(self.finished.remove(excess));
         }
         if self.finished.len() > MAX_FINISHED_QUERIES {
@@ -166,7 +168,7 @@ impl Queries {
             self.has_overflowed = true;
         }
         dropped.retain(|query| !query.is_routine() || !query.is_successful());
-        Some(dropped.iter().map(|query| query.id).collect())
+        Some(dropped)
     }
 
     /// Returns the index of the finished query to drop, which is never the newest.

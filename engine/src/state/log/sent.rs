@@ -37,8 +37,12 @@ impl Log {
     }
 
     /// Handles a query that is no longer listed. Its entries have no group, and are removed together with others.
-    pub(in crate::state) fn on_query_dropped(&mut self, id: QueryId) {
-        self.dropped_queries.push(self.reference(id));
+    pub(in crate::state) fn on_query_dropped(&mut self, query: &Query) {
+        let is_older_than_log = query.finished < self.entries.front().map(|oldest| oldest.at);
+        if is_older_than_log {
+            return;
+        }
+        self.dropped_queries.push(self.reference(query.id));
         if self.dropped_queries.len() == DROPPED_PER_SWEEP {
             let dropped = mem::take(&mut self.dropped_queries);
             self.entries.retain(|entry| entry.query().is_none_or(|query| !dropped.contains(&query)));

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use super::{Query, StoreResult};
 use crate::{
-    dht::{Failure, PeerId, Phase, Reply, Rpc, RpcKind, Timestamp},
+    dht::{Failure, PeerId, Phase, Position, Reply, Rpc, RpcKind, Timestamp},
     event::{RecordKind, StoreCheck},
     state::{
         Lookup, Peers,
@@ -114,14 +114,15 @@ impl Query {
         now: Timestamp,
     ) -> Option<RequestId> {
         let number = transition.number?;
+        let position = peers.position(&rpc.peer);
         if transition.is_new {
-            return self.start_request(rpc, number, transition.progress, now);
+            return self.start_request(rpc, &position, number, transition.progress, now);
         }
 
         let index = self.index_of(number)?;
         // A late response of a join's first lookup may come from a peer that a refresh knows too.
         let is_about_own_id = self.join.is_some() && self.sent[index].bucket.is_none();
-        let lookup = if is_about_own_id { self.lookups.first() } else { self.lookup_with(&rpc.peer) };
+        let lookup = if is_about_own_id { self.lookups.first() } else { self.lookup_with(&position) };
         // kad counts a provider without an address as a queried peer, but the query does not.
         if lookup.is_none() && matches!(rpc.phase, Phase::Failed { failure: Failure::NoAddress }) {
             self.sent.remove(index);
@@ -138,8 +139,15 @@ impl Query {
         None
     }
 
-    fn start_request(&mut self, rpc: &Rpc, number: u64, progress: Progress, now: Timestamp) -> Option<RequestId> {
-        let known = self.lookup_with(&rpc.peer).and_then(|lookup| lookup.peer(&rpc.peer));
+    fn start_request(
+        &mut self,
+        rpc: &Rpc,
+        position: &Position,
+        number: u64,
+        progress: Progress,
+        now: Timestamp,
+    ) -> Option<RequestId> {
+        let known = self.lookup_with(position).and_then(|lookup| lookup.peer_at(position));
         let referrer = known.and_then(|peer| peer.referrer);
         let stage = match rpc.kind {
             _ if self.is_routine() || self.sent.len() == MAX_REQUESTS => return None,
@@ -172,9 +180,10 @@ impl Query {
         for index in 0..self.sent.len() {
             let request = &self.sent[index];
             if request.awaits_lookup_response() {
-                let lookup = self.lookup_with(&request.to);
+                let position = Position::from_peer(&request.to);
+                let lookup = self.lookup_with(&position);
                 let is_silent =
-                    |lookup: &Lookup| lookup.peer(&request.to).is_some_and(|peer| lookup.is_silent(peer, now));
+                    |lookup: &Lookup| lookup.peer_at(&position).is_some_and(|peer| lookup.is_silent(peer, now));
                 self.sent[index].abandoned = Some(Abandoned { at: now, has_timed_out: lookup.is_some_and(is_silent) });
             }
         }
@@ -190,9 +199,9 @@ impl Query {
         self.sent.binary_search_by_key(&number, |request| request.number).ok()
     }
 
-    /// Returns the latest lookup that knows a peer.
-    fn lookup_with(&self, peer: &PeerId) -> Option<&Lookup> {
-        self.lookups.iter().rfind(|lookup| lookup.peer(peer).is_some())
+    /// Returns the latest lookup that knows the peer at a position.
+    fn lookup_with(&self, position: &Position) -> Option<&Lookup> {
+        self.lookups.iter().rfind(|lookup| lookup.peer_at(position).is_some())
     }
 
     /// Returns `None` if the query has withdrawn the request.
