@@ -65,7 +65,7 @@ pub enum EntryKind {
 }
 
 /// Identifies a query among those of all nodes that have been selected.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub struct QueryRef {
     selection: u64,
     id: QueryId,
@@ -77,6 +77,10 @@ impl Entry {
             EntryKind::Query(query) | EntryKind::Request(query, _) => Some(*query),
             _ => None,
         }
+    }
+
+    fn order(&self) -> (Timestamp, u64) {
+        (self.at, self.number)
     }
 
     fn is_recent(&self, now: Timestamp) -> bool {
@@ -132,7 +136,7 @@ impl Log {
     }
 
     pub fn newest_first(&self) -> impl Iterator<Item = &Entry> {
-        let order = |entry: &&Arc<Entry>| (entry.at, entry.number);
+        let order = |entry: &&Arc<Entry>| entry.order();
         let mut entries = self.entries.iter().rev().peekable();
         let mut received = self.received.iter().rev().peekable();
         let newest = iter::from_fn(move || {

@@ -1,11 +1,14 @@
 //! Divides the log into groups of entries that share a title.
 
-use std::iter::{self, Peekable};
+use std::{
+    cmp::Reverse,
+    iter::{self, Peekable},
+};
 
 use super::{Entry, EntryKind, QueryRef, TurnoverKind};
 use crate::{
     dht::{Direction, Key, PeerId, Timestamp},
-    state::{Peer, Query, State, queries::query::RequestReport},
+    state::{HashMap, Peer, Query, State, queries::query::RequestReport},
 };
 
 /// More requests in a row from one peer share a title.
@@ -96,17 +99,22 @@ impl State {
 
 /// Takes the entries of queries that have run at the same time. Each query stays whole, and the newest comes first.
 fn take_queries<'a>(entries: &mut Peekable<impl Iterator<Item = &'a Entry>>) -> Vec<Vec<&'a Entry>> {
-    let mut groups: Vec<Vec<&Entry>> = Vec::new();
-    while let Some(entry) = entries.next_if(|entry| entry.query().is_some()) {
-        // The group that has got an entry last began first.
-        let index = groups.iter().rposition(|group| group[0].query() == entry.query());
-        let mut group = index.map_or_default(|index| groups.remove(index));
-        group.push(entry);
-        groups.push(group);
-        if groups.iter().all(|group| matches!(group[group.len() - 1].kind, EntryKind::Query(_))) {
+    let mut groups = Vec::new();
+    // The queries whose start has not been reached yet.
+    let mut open: HashMap<QueryRef, Vec<&Entry>> = HashMap::default();
+    while let Some(query) = entries.peek().and_then(|entry| entry.query())
+        && let Some(entry) = entries.next()
+    {
+        open.entry(query).or_default().push(entry);
+        if matches!(entry.kind, EntryKind::Query(_)) {
+            groups.extend(open.remove(&query));
+        }
+        if open.is_empty() {
             break;
         }
     }
+    groups.extend(open.into_values());
+    groups.sort_by_key(|group| Reverse(group.last().map(|first| first.order())));
     groups
 }
 
