@@ -114,7 +114,7 @@ fn take_queries<'a>(entries: &mut Peekable<impl Iterator<Item = &'a Entry>>) -> 
         }
     }
     groups.extend(open.into_values());
-    groups.sort_by_key(|group| Reverse(group.last().map(|first| first.order())));
+    groups.sort_by_key(|group| Reverse(group.last().map(|oldest| oldest.order())));
     groups
 }
 

@@ -38,7 +38,7 @@ impl Log {
 
     /// Handles a query that is no longer listed. Its entries have no group, and are removed together with others.
     pub(in crate::state) fn on_query_dropped(&mut self, query: &Query) {
-        // Such a query rarely has an entry left, which is then pushed out like any other.
+        // A query that ended before the oldest entry rarely has entries left, so it is not worth a sweep.
         let is_older_than_log = query.finished < self.entries.front().map(|oldest| oldest.at);
         if is_older_than_log {
             return;
