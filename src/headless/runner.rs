@@ -114,6 +114,7 @@ pub(super) struct RunState {
     pending: BTreeMap<CommandId, PendingCommand>,
     last_result: LastResult,
     has_warned_about_mdns: bool,
+    has_warned_about_refusal: bool,
     /// The tasks that print the later rounds of `copies --every`.
     copy_followers: BTreeMap<Key, AbortHandle>,
     /// The record that the last query stored or looked for.

@@ -286,9 +286,10 @@ pub enum Warning {
     OtherLocalNetwork { network: String, value_count: usize, is_saved: bool },
     /// A network has become a home beside others, of which one may have had to make room.
     #[error(
-        "{subnet} is now a home too, so its peers get this node's {}{}",
+        "{subnet} is now a home too, so its peers get this node's {}. This node's other homes will get that network's \
+         values{}",
         pluralize(*.value_count, "value"),
-        .replaced.as_ref().map_or_default(|old| format!(". It replaces {old}, the least recently visited home"))
+        .replaced.as_ref().map_or_default(|old| format!(". The new home replaces {old}, the least recently visited"))
     )]
     #[strum(serialize = "home_moved")]
     HomeAdded { subnet: String, value_count: usize, replaced: Option<String> },
@@ -303,8 +304,14 @@ pub enum Warning {
 }
 
 /// How a confined node can come to serve other networks.
-#[derive(Clone, Copy, PartialEq, Eq, Debug, thiserror::Error)]
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, thiserror::Error)]
 pub enum OutsiderRemedy {
+    /// The caller is on a bridge of this machine.
+    #[error(
+        "To let a container join, start it with `docker run --network host`, or restart this node with --mdns, which \
+         admits any address"
+    )]
+    HostNetwork,
     #[error("To serve other networks instead, restart with --no-mdns")]
     NoMdns,
     /// A data directory has a home.

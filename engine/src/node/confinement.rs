@@ -37,8 +37,8 @@ pub(super) struct Confinement {
     /// What the data directory has been told.
     saved: SavedHomes,
     is_away: bool,
-    /// The advice that the last warning about an outsider gave.
-    outsider_remedy: Option<OutsiderRemedy>,
+    /// The advice that warnings about outsiders have given.
+    outsider_remedies: HashSet<OutsiderRemedy>,
     /// The foreign subnets of which the user has been warned.
     reported_subnets: HashSet<IpNet>,
 }
@@ -53,7 +53,7 @@ impl Confinement {
             suspends: SuspendDetector::new(),
             saved: ctx.config.homes.clone(),
             is_away: false,
-            outsider_remedy: None,
+            outsider_remedies: HashSet::new(),
             reported_subnets: HashSet::new(),
         })
     }
@@ -96,8 +96,8 @@ impl Confinement {
             self.gate.lock().on_interruption(|_| true);
             self.next_survey_at = Instant::now();
         }
-        if ctx.config.data.is_some() && ctx.value_count() > 0 {
-            self.gate.lock().on_value_saved();
+        if ctx.value_count() > 0 {
+            self.gate.lock().on_values_held(ctx.config.data.is_some());
         }
 
         let news = self.gate.lock().take_news();
@@ -156,14 +156,16 @@ impl Confinement {
     }
 
     fn warn_of_outsider(&mut self, ctx: &mut Context, ip: IpAddr) {
-        let remedy = if ctx.config.mdns.is_on() && table::len(ctx) > 0 {
+        let remedy = if self.gate.lock().is_on_bridge(ip) {
+            OutsiderRemedy::HostNetwork
+        } else if ctx.config.mdns.is_on() && table::len(ctx) > 0 {
             OutsiderRemedy::Mdns
         } else if ctx.config.data.is_some() && !self.saved.homes.is_empty() {
             OutsiderRemedy::MoveData
         } else {
             OutsiderRemedy::NoMdns
         };
-        if self.outsider_remedy.replace(remedy) != Some(remedy) {
+        if self.outsider_remedies.insert(remedy) {
             ctx.warn(Warning::OutsideCaller { from: ip.to_string(), remedy });
         }
     }

@@ -15,7 +15,7 @@ use kadscope_engine::{
     event::{CommandId, CommandReply, Event, ReplyDetail, Warning, verdict::OutcomeCode},
     format::{escape, format_exact_duration},
     session::{CommandOutcome, Progress, value_files},
-    state::{Query, notices::NoticeKind},
+    state::{Query, State, notices::NoticeKind},
 };
 
 impl Runner {
@@ -67,6 +67,9 @@ impl Runner {
 
         if code == OutcomeCode::Ok {
             self.printer.success(command.stream(), &lines.join("\n"));
+            if query.is_some() {
+                self.warn_once_about_refusal();
+            }
         } else {
             self.printer.failure(command.stream(), &lines.join("\n"));
         }
@@ -140,6 +143,15 @@ impl Runner {
         {
             self.run_state.has_warned_about_mdns = true;
             print_message(&warning);
+        }
+    }
+
+    /// The peer that was left out may hold another value. There is no advice, because a `dial` would merge a healthy
+    /// group with a visitor.
+    fn warn_once_about_refusal(&mut self) {
+        if !self.run_state.has_warned_about_refusal && self.with_state(State::is_refused_by_other_home) {
+            self.run_state.has_warned_about_refusal = true;
+            print_message("A node of another network refused this one, and was not asked.");
         }
     }
 }

@@ -84,8 +84,6 @@ pub(in crate::node) struct News {
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 enum Location {
     ThisMachine,
-    /// A container or virtual machine, which sees none of this machine's links.
-    Container,
     At(IpAddr),
 }
 
@@ -104,7 +102,8 @@ struct Contact {
 #[derive(Default)]
 pub(in crate::node) struct Homes {
     saved: SavedHomes,
-    has_saved_values: bool,
+    /// Whether the node's values belong where they are, even if that is no home yet.
+    is_tied: bool,
     links: Vec<PresentLink>,
     /// The last reading, without its links.
     reading: Reading,
@@ -135,6 +134,11 @@ impl Homes {
 
     pub(in crate::node) fn knows(&self, peer: &PeerId) -> bool {
         self.known.contains_key(peer)
+    }
+
+    /// Returns whether an address is that of one of this machine's containers or virtual machines.
+    pub(in crate::node) fn is_on_bridge(&self, ip: IpAddr) -> bool {
+        self.reading.bridges.iter().any(|subnet| subnet.contains(&ip))
     }
 
     pub(in crate::node) fn take_news(&mut self) -> News {
@@ -169,7 +173,6 @@ impl Homes {
                 Ruling::Away if !self.has_refused_stranger => Ruling::Admitted,
                 verdict => verdict,
             },
-            Location::Container => Ruling::Admitted,
             Location::At(_) => match self.links_to(location).map(|link| self.judge_link(link)).min() {
                 Some(verdict) => verdict,
                 None if self.reading.down.iter().any(|subnet| subnet.contains(&ip)) => Ruling::LinkDown,
@@ -220,7 +223,6 @@ impl Homes {
                 let is_open_door = contact.is_unconfined && !self.knows(peer);
                 (is_open_door && self.judge_whereabouts() == Ruling::Away).then_some(Failure::Away)
             }
-            Location::Container => None,
             // A connection whose link is gone ends like any other that breaks.
             Location::At(ip) => {
                 let is_welcome = self.invited.contains(peer) || (self.knows(peer) && !has_other_homes);
@@ -242,7 +244,6 @@ impl Homes {
         let location = ip.map(|ip| self.locate(ip));
         Label(match location {
             Some(Location::ThisMachine) => homes.map(|home| LabeledHome { home, is_present: false }).collect(),
-            Some(Location::Container) => Vec::new(),
             Some(Location::At(_)) | None => {
                 // A dialed peer must not take this node for away, because its link is about to become a home.
                 let dialed = location.filter(|_| self.invited.contains(peer));
@@ -292,9 +293,12 @@ impl Homes {
         }
     }
 
-    /// Ties a data directory that has no home to the present network.
-    pub(in crate::node) fn on_value_saved(&mut self) {
-        if !mem::replace(&mut self.has_saved_values, true) {
+    /// Ties a node that holds values and has no home to the present network.
+    ///
+    /// A node that has neither saved them nor had a peer stays free, so that an unsent `put` reaches the next network.
+    pub(in crate::node) fn on_values_held(&mut self, are_saved: bool) {
+        if !self.is_tied && (are_saved || !self.known.is_empty()) {
+            self.is_tied = true;
             self.review();
         }
     }
@@ -362,21 +366,13 @@ impl Homes {
     }
 
     fn locate(&self, ip: IpAddr) -> Location {
-        let is_on_bridge = self.reading.bridges.iter().any(|subnet| subnet.contains(&ip));
-        if ip.is_loopback() || self.reading.own.contains(&ip) {
-            Location::ThisMachine
-        } else if is_on_bridge && self.links_to(Location::At(ip)).next().is_none() {
-            Location::Container
-        } else {
-            Location::At(ip)
-        }
+        if ip.is_loopback() || self.reading.own.contains(&ip) { Location::ThisMachine } else { Location::At(ip) }
     }
 
     /// Returns the links that this node has in common with a peer.
     fn links_to(&self, location: Location) -> impl Iterator<Item = &PresentLink> {
         self.links.iter().filter(move |link| match location {
             Location::ThisMachine => true,
-            Location::Container => false,
             Location::At(ip) => link.link.contains(ip),
         })
     }
@@ -386,7 +382,7 @@ impl Homes {
     }
 
     fn judge_link(&self, link: &PresentLink) -> Ruling {
-        // It is not known yet whether a data directory without a home has been taken elsewhere.
+        // It is not known yet whether a node without a home has been taken elsewhere.
         if self.saved.place.is_some_and(|place| self.judge_presence(place) == Ruling::Wait) {
             return Ruling::Wait;
         }
@@ -453,7 +449,7 @@ impl Homes {
             }
             return;
         }
-        if self.has_home() || !self.has_saved_values {
+        if self.has_home() || !self.is_tied {
             return;
         }
         // A link without a router may be the adapter of a virtual machine, which is present everywhere.
@@ -492,7 +488,7 @@ impl Homes {
     fn on_member(&mut self, peer: PeerId, location: Location, role: Role) {
         let ip = match location {
             Location::At(ip) => Some(ip),
-            Location::ThisMachine | Location::Container => None,
+            Location::ThisMachine => None,
         };
         let verdict = ip.map_or(Ruling::Admitted, |ip| self.judge_stranger(ip));
         if verdict == Ruling::Admitted {
@@ -509,9 +505,7 @@ impl Homes {
     fn find_first_homes(&self, location: Location, role: Role, label: &Label) -> Option<Vec<Home>> {
         let link = self.best_link_to(location).filter(|_| location != Location::ThisMachine);
         let is_at_home = link.is_some() && label.present_homes().next().is_some();
-        if location == Location::Container {
-            None
-        } else if label.is_empty() || is_at_home {
+        if label.is_empty() || is_at_home {
             link.filter(|_| role > Role::Bystander).map(|link| vec![Home::at(link)])
         } else {
             // The peer's values would otherwise travel on through this node. Its own stay where they were saved.
@@ -529,7 +523,6 @@ impl Homes {
             Location::ThisMachine => {
                 self.shares_home(label) && label.homes().any(|home| link.judge(home) == Ruling::Admitted)
             }
-            Location::Container => false,
             Location::At(ip) => {
                 let was_dialed = *role == Role::Server && self.invited.contains(peer);
                 let is_claimed = label.present_homes().any(|home| home.may_equal(Home::at(&link.link)));

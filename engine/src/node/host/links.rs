@@ -1,4 +1,5 @@
-//! Reads this machine's links: the network interfaces that are connected and can broadcast. A tunnel is none.
+//! Reads this machine's links: the network interfaces that are connected and can broadcast. A tunnel is none, and
+//! neither is a bridge that has no gateway and no network card.
 
 use std::{
     fs,

@@ -3,7 +3,7 @@
 use std::mem;
 
 use crate::{
-    dht::{AddressScope, Failure, Mode, Multiaddr, PeerId, Timestamp, name::format_short_address},
+    dht::{AddressScope, Failure, Mode, Multiaddr, PeerId, Timestamp, Via, name::format_short_address, short_id},
     event::describe_dial_failure,
     format::uppercase_first,
     state::{Peer, Query, State, notices::NoticeKind},
@@ -25,6 +25,11 @@ impl State {
     /// Explains that this node is away from its home, or else that a peer has refused it.
     pub fn explain_confinement(&self) -> Option<String> {
         if self.is_away { Some(AWAY.to_owned()) } else { self.explain_refusal() }
+    }
+
+    /// Returns whether a peer of another home has refused this node, and has not admitted it since.
+    pub fn is_refused_by_other_home(&self) -> bool {
+        self.peers.filter_candidates().any(|peer| peer.refusal() == Some(&Failure::PeerAway))
     }
 
     /// Explains why this node has refused a peer, if it has.
@@ -58,12 +63,17 @@ impl State {
                 "a node on this machine {reason}. If it has a --socket, `kadscope attach` reaches it"
             ));
         }
+        // A `dial` of the ID also admits this node's next call, and so works behind a firewall. The peer can resolve the ID
+        // only if it has heard this node by mDNS.
+        let target = if peer.sources.contains(&Via::Mdns) {
+            Some(short_id(&self.session.peer))
+        } else {
+            self.outward_listen_address().map(format_short_address)
+        };
         // A client is usually a script, which ends before anyone can dial it.
-        let advice = match self.outward_listen_address() {
-            Some(address) if self.session.mode == Mode::Server => {
-                format!("Its user can admit you with `dial {}`", format_short_address(address))
-            }
-            _ => "Start a plain `kadscope` here, which its user can admit with `dial`".to_owned(),
+        let advice = match target.filter(|_| self.session.mode == Mode::Server) {
+            Some(target) => format!("Its user can admit you with `dial {target}`"),
+            None => "Start a plain `kadscope` here, which its user can admit with `dial`".to_owned(),
         };
         Some(format!("a peer {reason}. {advice}"))
     }

@@ -128,10 +128,14 @@ fn group_elsewhere_admits_only_its_members_until_one_of_them_dials_a_stranger() 
     node.expect("dial 10.99.0.2:4001", "10.99.0.0/24 is still no home");
 
     let mut stranger = Laptop::start(&lan, 3, &PORT);
+    let id = stranger.wait_for("session")["peer"].as_str().expect("a peer ID").to_owned();
     stranger.wait_for_line(r#""failure":"peer_away""#);
-    let advice = "Its user can admit you with `dial 10.99.0.3:4001`";
-    stranger.expect("get secret", advice);
-    stranger.expect("dial 10.99.0.1:4001", advice);
+    let dial = format!("dial {}", &id[id.len() - 6..]);
+    let advice = format!("Its user can admit you with `{dial}`");
+    stranger.expect("get secret", &advice);
+    stranger.expect("dial 10.99.0.1:4001", &advice);
+    let named = ["--listen", "/ip4/0.0.0.0/tcp/4002", "--peer", "10.99.0.1:4001"];
+    assert_contains(&run_script(&lan, 3, &named, &["get secret"]).1, "`dial 10.99.0.3:4002`");
     node.expect("put color red", "1 of 1 peer");
     node.expect("copies color", "held by 1 of the 1 closest");
 
@@ -143,8 +147,12 @@ fn group_elsewhere_admits_only_its_members_until_one_of_them_dials_a_stranger() 
 
     assert_contains(&stranger.run("peers"), "not connected (refused)");
 
-    node.expect("dial 10.99.0.3:4001", "10.99.0.0/24 is now a home too, so its peers get this node's 2 values");
-    node.wait_for_line(r#""away":false"#);
+    node.process.send_line(&dial);
+    node.wait_for_all(&[
+        "10.99.0.0/24 is now a home too, so its peers get this node's 2 values",
+        "other homes will get that network's values",
+        r#""away":false"#,
+    ]);
     stranger.wait_for("record_stored");
     assert_contains(&wait_for_warning(&mate, "home_moved"), "10.99.0.0/24 is now a home too");
     mate.expect("dial 10.99.0.3:4001", "connected to");
@@ -166,7 +174,7 @@ fn group_that_stays_accepts_a_new_router() {
 }
 
 #[test]
-fn container_neither_becomes_the_home_nor_is_refused() {
+fn container_is_refused_with_advice_that_works() {
     let Some(lan) = create_lan(3) else { return };
     lan.run_ip(3, &["link", "del", "lan"]);
     for line in [
@@ -184,10 +192,51 @@ fn container_neither_becomes_the_home_nor_is_refused() {
     node.wait_for_line("/ip4/172.17.0.1/tcp/4001");
     let in_container = |command| run_script(&lan, 3, &["--peer", "172.17.0.1:4001"], &[command]).1;
 
+    assert_contains(&in_container("put secret apple"), LOCAL_ONLY);
+    let warning = wait_for_warning(&node, "outside_caller");
+    assert_contains(&warning, "`docker run --network host`");
+    assert_contains(&warning, " --mdns");
+    assert_not_contains(&warning, "--no-mdns");
+
+    node.process.finish();
+    let node = Laptop::start(&lan, 1, &[&PORT[..], &["--mdns"]].concat());
+    node.wait_for_line("/ip4/172.17.0.1/tcp/4001");
     assert_contains(&in_container("put secret apple"), "1 of 1 peer");
-    let mate = start_stranger(&lan, 2);
-    mate.wait_for("record_stored");
-    assert_contains(&in_container("get secret"), "get secret: apple");
+}
+
+#[test]
+fn terminals_that_have_met_no_other_machine_keep_their_values_elsewhere() {
+    let Some(lan) = create_lan(2) else { return };
+    set_router(&lan, 1, OFFICE_ROUTER);
+    let mut first = Laptop::start(&lan, 1, &[]);
+    let second = Laptop::start(&lan, 1, &[]);
+    first.wait_for("identified");
+    first.expect("put secret apple", "1 of 1 peer");
+    second.wait_for("record_stored");
+
+    move_to(&lan, 1, &first, CAFE_ROUTER);
+    for terminal in [&first, &second] {
+        terminal.wait_for_line(r#""away":true"#);
+    }
+    let mut stranger = start_stranger(&lan, 2);
+    stranger.wait_for_line(r#""failure":"peer_away""#);
+    assert_not_contains(&stranger.run("records"), "apple");
+}
+
+#[test]
+fn script_that_succeeds_says_once_that_a_node_has_refused_it() {
+    let Some(lan) = create_lan(2) else { return };
+    set_router(&lan, 1, OFFICE_ROUTER);
+    let (_dir, path) = directory_with_home(&lan);
+    set_router(&lan, 1, CAFE_ROUTER);
+    let entry_point = Laptop::start(&lan, 1, &[&PORT[..], &["--data", &path]].concat());
+    entry_point.wait_for_line(r#""away":true"#);
+    let neighbor = start_stranger(&lan, 2);
+    neighbor.wait_for_line(r#""failure":"peer_away""#);
+
+    let (_, output) = run_script(&lan, 2, &[], &["dial 10.99.0.1:4001", "put secret pear", "get secret"]);
+    assert_contains(&output, "ok: put secret: acknowledged by 1 of 1 peer");
+    assert_eq!(output.matches("A node of another network refused this one, and was not asked.").count(), 1, "{output}");
 }
 
 #[test]

@@ -136,7 +136,8 @@ fn node_talks_only_to_this_machine_and_its_homes() {
         ("cable and Wi-Fi", &[OFFICE], &["192.168.1.9/24", OFFICE], NEIGHBOR, Stranger, Admitted),
         ("IPv6", &["fd00::2/64"], &["fd00::2/64"], "fd00::3", Stranger, Admitted),
         ("another IPv6 subnet", &["fd00::2/64"], &["fd00::2/64"], "fd01::3", Stranger, Outside),
-        ("a container", &[OFFICE], &[CAFE, DOCKER], CONTAINER, Stranger, Admitted),
+        ("a container", &[], &[OFFICE, DOCKER], CONTAINER, Stranger, Outside),
+        ("one that was dialed", &[OFFICE], &[OFFICE, DOCKER], CONTAINER, Dialed, Outside),
         ("a new terminal elsewhere", &[OFFICE], &[CAFE], TERMINAL, Stranger, Admitted),
     ] {
         assert_eq!(Node::at(saved, links).admit(address, standing), expected, "{case}");
@@ -179,7 +180,7 @@ fn node_that_is_away_admits_new_terminals_until_it_has_refused_another_machine()
         (TERMINAL, Stranger, Admitted),
         (NEIGHBOR, Stranger, Away),
         (TERMINAL, Stranger, Away),
-        (CONTAINER, Stranger, Admitted),
+        (CONTAINER, Stranger, Outside),
         (TERMINAL, Known, Admitted),
     ] {
         assert_eq!(node.admit(address, standing), expected, "{address}");
@@ -212,7 +213,6 @@ fn node_without_a_home_takes_the_link_of_a_peer_or_its_homes() {
         ("a peer that is away", NEIGHBOR, Role::Server, THEIR_OFFICE, &[THEIR_OFFICE]),
         ("a new terminal", TERMINAL, Role::Server, "", &[]),
         ("a terminal with homes", TERMINAL, Role::Server, &both, &[OFFICE, HOTSPOT]),
-        ("a container", CONTAINER, Role::Server, "172.17.0.0/16@dddd0000*", &[]),
     ] {
         let mut node = Node::at(&[], &[CAFE, DOCKER]);
         assert!(node.meet(address, Stranger, role, label), "{case}");
@@ -318,7 +318,6 @@ fn only_this_machine_learns_the_addresses_and_whole_digests() {
         (Some(ON_HOTSPOT), blurred.clone()),
         (None, blurred),
         (Some(NEIGHBOR), format!("{THEIR_OFFICE},{THEIR_HOTSPOT}")),
-        (Some(CONTAINER), String::new()),
     ] {
         assert_eq!(node.homes.label_for(&peer(1), address.map(ip)).to_string(), expected, "{address:?}");
     }
@@ -342,8 +341,25 @@ fn directory_with_values_belongs_where_it_has_been() {
         let mut node = Node::new(saved);
         node.homes.restore(&[(peer(2), peers.iter().copied().map(ip).collect())], true);
         node.settle(links);
-        node.homes.on_value_saved();
+        node.homes.on_values_held(true);
         assert_eq!(node.saved(), expected, "{case}");
+    }
+}
+
+#[test]
+fn unsaved_values_belong_where_they_are_once_the_node_has_had_a_peer() {
+    for (case, has_had_peer, links, expected) in [
+        ("two terminals", true, &[OFFICE][..], Away),
+        ("a lone node", false, &[OFFICE], Admitted),
+        ("two terminals that were offline", true, &[], Admitted),
+    ] {
+        let mut node = Node::at(&[], links);
+        if has_had_peer {
+            assert!(node.meet(TERMINAL, Stranger, Role::Server, ""), "{case}");
+        }
+        node.homes.on_values_held(false);
+        node.settle(&[CAFE]);
+        assert_eq!(node.homes.admit(&peer(2), ip(NEIGHBOR), node.now), expected, "{case}");
     }
 }
 
