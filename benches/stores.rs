@@ -75,7 +75,7 @@ async fn measure(node_count: usize, idle: Duration, step_delay: Option<Duration>
         let mut held = 0;
         for query in network.state.queries.iter().filter(|query| query.kind == kind) {
             attempted += query.store_requests as usize;
-            reported += query.acknowledged_by.len();
+            reported += query.acknowledgment_count();
             held += count_actual_holders(&network, query, holding);
         }
 
@@ -93,7 +93,7 @@ async fn measure(node_count: usize, idle: Duration, step_delay: Option<Duration>
 fn count_actual_holders(network: &NodeHarness, query: &Query, holding: RecordKind) -> usize {
     let demo = network.demo.borrow();
     let holders: Vec<_> = demo.holders(holding, &query.key).map(|node_index| demo.nodes[node_index].peer).collect();
-    query.acknowledged_by.iter().filter(|peer| holders.contains(peer)).count()
+    query.acknowledgers().filter(|peer| holders.contains(peer)).count()
 }
 
 async fn store_sequentially(network: &mut NodeHarness) {

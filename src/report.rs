@@ -140,7 +140,7 @@ fn format_record(record: &RecordEntry, state: &State, demo: &DemoNetwork, now: T
 
 /// Lists the peers that the node knows, with connected peers first.
 fn format_peers(SessionView { state, demo, now, .. }: SessionView) -> String {
-    let mut lines = vec![pluralize(state.peers.iter().count(), "peer")];
+    let mut lines = vec![count_peers(state.peers.iter().count(), state, now)];
     for peer in state.peers.iter() {
         let status = match peer.status {
             PeerStatus::Connected => "connected",
@@ -159,13 +159,18 @@ fn format_peers(SessionView { state, demo, now, .. }: SessionView) -> String {
 }
 
 /// Lists the routing table, with one line for each bucket that is not empty.
-fn format_buckets(SessionView { state, demo, .. }: SessionView) -> String {
-    let mut lines = vec![pluralize(state.buckets.entry_count(), "peer")];
+fn format_buckets(SessionView { state, demo, now, .. }: SessionView) -> String {
+    let mut lines = vec![count_peers(state.buckets.entry_count(), state, now)];
     for bucket in state.buckets.iter().filter(|bucket| !bucket.entries.is_empty()) {
         let names: Vec<_> = bucket.entries.iter().map(|entry| peer_name(demo, &entry.peer)).collect();
         lines.push(format!("cpl {}, {} of {}: {}", bucket.cpl, names.len(), state.session.k, names.join(", ")));
     }
     lines.join("\n")
+}
+
+fn count_peers(count: usize, state: &State, now: Timestamp) -> String {
+    let note = if state.is_joining(now) { " so far, because this node is still joining" } else { "" };
+    pluralize(count, "peer") + note
 }
 
 /// Lists the node's queries, newest first.

@@ -246,7 +246,7 @@ fn query_json(query: &Query) -> Value {
         "ok": query.verdict.as_ref().map(|verdict| verdict.is_ok()),
         "outcome": query.verdict.as_ref().map(|verdict| verdict.code),
         "verdict": query.format_result().map(String::from),
-        "stored": peer_id_strings(&query.acknowledged_by),
+        "stored": peer_id_strings(&query.acknowledgers().collect::<Vec<PeerId>>()),
         "values": query.values.iter().map(|FoundValue { value, holders }| json!({
             "value": bytes_json(value),
             "holders": holders.iter().map(|holder| holder.as_ref().map(peer_id_string)).collect::<Vec<_>>(),

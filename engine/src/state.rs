@@ -11,6 +11,7 @@ pub mod diagnosis;
 pub mod filter;
 mod find;
 mod history;
+mod inferred_requests;
 pub mod log;
 mod name_index;
 mod names;
@@ -42,7 +43,7 @@ pub use requests::RequestLog;
 use std::{hash::Hash, net::IpAddr, num::NonZeroUsize, time::SystemTime};
 
 use crate::{
-    dht::{IdSpace, KEY_BITS, Multiaddr, PeerId, Position, QueryId, SessionInfo, Timestamp},
+    dht::{IdSpace, KEY_BITS, Kind, Multiaddr, PEER_TIMEOUT, PeerId, Position, QueryId, SessionInfo, Timestamp},
     event::{AddressCheck, MdnsOffReason, Quorum, SelectedNetwork},
 };
 use crawl::CrawlHistory;
@@ -222,6 +223,16 @@ impl State {
     pub fn is_alone(&self) -> bool {
         let knows_nobody = self.peers.is_empty() && self.buckets.entry_count() == 0;
         knows_nobody && !self.session.is_demo() && self.explain_empty_program_table().is_none()
+    }
+
+    /// Returns whether the routing table is about to grow, because the node has yet to finish its first join.
+    pub fn is_joining(&self, now: Timestamp) -> bool {
+        let is_running = self.queries.running().any(|query| query.kind == Kind::Bootstrap);
+        let has_tried = self.queries.iter().any(|query| query.kind == Kind::Bootstrap);
+        // kad starts half a second after the first insertion. A demo node starts with a full table.
+        let is_new = now.since(self.records.schedule.started_at) < PEER_TIMEOUT && self.buckets.entry_count() > 0;
+        let is_due = is_new && !has_tried && !self.session.is_demo() && self.session.program.is_none();
+        !self.has_bootstrapped && (is_running || is_due)
     }
 
     /// Returns how many buckets to list: all of them if IDs are short, and otherwise those up to the bucket of the

@@ -190,7 +190,7 @@ impl<W: Write> Printer<W> {
             asked: lookup.request_count(),
             answered: count_peers(PeerStage::Responded),
             failed: count_peers(PeerStage::Failed),
-            stored: query.acknowledged_by.len(),
+            stored: query.acknowledgment_count(),
             broken: is_judged.then_some(lookup.violations.len()),
             rules: if is_judged { lookup.rules } else { None },
         };
@@ -296,7 +296,7 @@ impl CheckedLookup<'_> {
     fn describe_work(&self) -> String {
         let queried = format!("queried {}", format_peer_count(self.request_count()));
         if self.query.kind.stores() {
-            format!("{queried}, stored on {}", self.query.acknowledged_by.len())
+            format!("{queried}, stored on {}", self.query.stored_on().count())
         } else {
             queried
         }

@@ -41,7 +41,7 @@ impl QueryProgress {
             round: lookup.hop_count(),
             is_stalled: lookup.is_stalled(),
             has_converged: lookup.end_condition(now).is_some(),
-            has_stored: !query.acknowledged_by.is_empty(),
+            has_stored: query.stored_on().next().is_some(),
         }
     }
 

@@ -162,7 +162,7 @@ impl RequestLog {
                 push_bounded(&mut self.timing_samples[kind_index], timing, MAX_SAMPLES);
                 self.round_trips[kind_index].record(timing.request);
             }
-            Phase::Failed { failure } => {
+            Phase::Failed { failure } if !transition.is_repeat => {
                 if was_dialing {
                     increment(&mut self.dial_failures[kind_index]);
                 }

@@ -15,8 +15,8 @@ use ratatui::{
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) enum NoticeMark {
     Tone(Tone),
-    /// A success for scripts, although no peer had the value.
-    OnlyHere,
+    /// A success for scripts, although no peer had the value, or a join is incomplete.
+    Partial,
     /// A failure for scripts, although the record is sent as soon as there is a peer.
     Queued,
     /// A command that has neither a result nor a row in Queries yet.
@@ -30,7 +30,7 @@ impl NoticeMark {
             _ => None,
         };
         match (query, notice.tone()) {
-            (Some(query), Tone::Success) if query.is_found_only_locally() => Self::OnlyHere,
+            (Some(query), Tone::Success) if query.is_partial_success() => Self::Partial,
             (Some(query), Tone::Problem) if query.is_queued_locally() => Self::Queued,
             (_, tone) => Self::Tone(tone),
         }
@@ -50,7 +50,7 @@ pub(crate) fn notice_lines(
         NoticeMark::Tone(tone @ Tone::Input) => (Span::styled(tone.symbol(), theme.quiet), theme.quiet),
         NoticeMark::Tone(tone @ Tone::Success) => (Span::styled(tone.symbol(), theme.good), Style::new()),
         NoticeMark::Tone(tone @ Tone::Problem) => (Span::styled(tone.symbol(), theme.bad), Style::new()),
-        NoticeMark::OnlyHere | NoticeMark::Queued => (Span::styled("!", theme.active), Style::new()),
+        NoticeMark::Partial | NoticeMark::Queued => (Span::styled("!", theme.active), Style::new()),
         NoticeMark::Running => (Span::styled("◐", theme.active), Style::new()),
     };
     marked_lines(&glyph, message, style, width, max_lines)

@@ -33,7 +33,7 @@ pub(crate) fn glyph(scene: &Scene, query: &Query) -> Span<'static> {
         (Some(_), Some(verdict)) if verdict.code == OutcomeCode::Unseen => Span::styled("?", theme.quiet),
         (Some(_), Some(verdict)) if !verdict.is_ok() => Span::styled("✗", theme.bad),
         (Some(_), _) if !scene.state.visible_violations(query).is_empty() => Span::styled("✗", theme.bad),
-        (Some(_), _) if query.is_found_only_locally() => Span::styled("!", theme.active),
+        (Some(_), _) if query.is_partial_success() => Span::styled("!", theme.active),
         (Some(_), _) => Span::styled("✓", theme.good),
     }
 }
@@ -64,7 +64,7 @@ pub(crate) fn summary(scene: &Scene, query: &Query) -> String {
         parts.push(short_result(scene, query));
     } else if query.store_requests > 0 {
         let action = if query.kind.is_provide() { "announced to" } else { "stored on" };
-        parts.push(format!("{action} {} of {}", query.acknowledged_by.len(), query.store_requests));
+        parts.push(format!("{action} {} of {}", query.stored_on().count(), query.store_requests));
     } else if counts.requests > 0 {
         let refresh = if query.kind == Kind::Bootstrap { query.lookup() } else { None };
         parts.extend(refresh.map(|lookup| bootstrap_phase(scene, lookup)));
@@ -110,12 +110,12 @@ fn short_result(scene: &Scene, query: &Query) -> String {
     let Some(verdict) = &query.verdict else { return "ended".to_owned() };
     let first_statement = || names::render(scene, &verdict.text.opening_clause());
     let lacks_quorum = query.kind == Kind::Get && verdict.code == OutcomeCode::QuorumMissed && !query.values.is_empty();
-    if verdict.code == OutcomeCode::StoredLocallyOnly && !query.acknowledged_by.is_empty() {
+    if verdict.code == OutcomeCode::StoredLocallyOnly && query.acknowledgment_count() > 0 {
         // Do not use the verdict's opening clause here: it counts acknowledgments, and would read like a success.
         return "no copy is confirmed".to_owned();
     }
     let has_result = verdict.is_ok() || lacks_quorum;
-    if !has_result || query.finished_before_attach() || query.is_partly_observed() {
+    if !has_result || query.outcome.is_withdrawn || query.finished_before_attach() || query.is_partly_observed() {
         return first_statement();
     }
     match (query.kind, query.best_value()) {
@@ -136,12 +136,12 @@ fn short_result(scene: &Scene, query: &Query) -> String {
             format!("{} from {source}", quote_value(query, value, MAX_VALUE_WIDTH))
         }
         (Kind::Put | Kind::Republish | Kind::Replicate, _) => {
-            let was_discarded = query.acknowledged_by.iter().any(|peer| query.is_attacker(peer));
+            let was_discarded = query.stored_on().any(|peer| query.is_attacker(&peer));
             let action = if was_discarded { "acknowledged by" } else { "stored on" };
             format!("{action} {}", format_peer_count(query.stored_on().count()))
         }
         (Kind::Provide | Kind::Reprovide, _) => {
-            format!("announced to {}", format_peer_count(query.acknowledged_by.len()))
+            format!("announced to {}", format_peer_count(query.stored_on().count()))
         }
         // In a demo, a query that found no providers still succeeds if this node is the only provider, because peers
         // omit the requester from their responses.
@@ -150,6 +150,7 @@ fn short_result(scene: &Scene, query: &Query) -> String {
         (Kind::Closest, _) => {
             format!("{} responded", format_peer_count(query.counts(scene.now).responses as usize))
         }
+        (Kind::Bootstrap, _) if query.join_gap().is_some() => "incomplete".to_owned(),
         // A bootstrap runs several lookups, so the same peer may respond more than once.
         (Kind::Bootstrap, _) => pluralize(query.counts(scene.now).responses as usize, "response"),
         (Kind::Get | Kind::Copies | Kind::ProviderCopies, _) => first_statement(),

@@ -93,6 +93,9 @@ pub struct Outcome {
     /// recordings do not have this field.
     #[serde(rename = "unused", default, skip_serializing_if = "is_default")]
     pub is_unused: bool,
+    /// Whether the query has sent nothing, because its record was removed or ran out during the lookup.
+    #[serde(rename = "withdrawn", default, skip_serializing_if = "is_default")]
+    pub is_withdrawn: bool,
     /// The peers that will now be sent a direct request for the key, either to count copies or because it is unclear
     /// whether they stored the value.
     #[serde(rename = "in_doubt", default, with = "field", skip_serializing_if = "Vec::is_empty")]

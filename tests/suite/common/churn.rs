@@ -215,7 +215,7 @@ impl ChurnTest {
         let truth = self.truths.remove(&query_id).unwrap_or_default();
         let found_value = self.successful_queries.remove(&query_id);
         let was_acknowledged =
-            self.network.state.queries.get(query_id).is_some_and(|put| !put.acknowledged_by.is_empty());
+            self.network.state.queries.get(query_id).is_some_and(|put| put.acknowledgment_count() > 0);
         match query.kind {
             Kind::Put if was_acknowledged => self.stored_keys.push(query.key),
             Kind::Get if found_value => self.report.values_found += 1,

@@ -202,7 +202,7 @@ async fn truth_lists_closest_nodes_and_holders() {
     closest.truncate(20);
     assert_eq!(truth.closest, closest);
 
-    let acknowledged = last_query(&network).acknowledged_by.clone();
+    let acknowledged = last_query(&network).stored_on().collect::<std::collections::BTreeSet<_>>();
     let remote_holders: BTreeSet<PeerId> = truth.holders.iter().copied().filter(|peer| *peer != local_peer).collect();
     assert_eq!(remote_holders, acknowledged, "exactly the peers that acknowledged the value should hold it");
     assert!(truth.holders.contains(&local_peer), "the publisher should hold the value too");
@@ -219,7 +219,7 @@ async fn truth_lists_closest_nodes_and_holders() {
     }
 
     network.run_ok("provide talk").await;
-    let recipient_count = last_query(&network).acknowledged_by.len();
+    let recipient_count = last_query(&network).acknowledgment_count();
     let holder_count = last_query_truth(&network).holders.len();
     assert_eq!(holder_count, recipient_count + 1, "the query should finish only after all announcements have arrived");
 }

@@ -164,9 +164,9 @@ async fn verdict_counts_only_stores_that_arrived() {
         let output = network.node.run_ok(line).await;
         let query = network.node.state.queries.iter().next().expect("the query has just ended").clone();
 
-        network.wait_for_requests(kind, &query.key, query.acknowledged_by.len()).await;
-        assert_eq!(query.acknowledged_by.len(), network.recipient_count(kind, &query.key), "{output}");
-        assert!(query.acknowledged_by.len() > 10, "{output}");
+        network.wait_for_requests(kind, &query.key, query.acknowledgment_count()).await;
+        assert_eq!(query.acknowledgment_count(), network.recipient_count(kind, &query.key), "{output}");
+        assert!(query.acknowledgment_count() > 10, "{output}");
     }
 }
 
@@ -312,7 +312,7 @@ async fn stores_arrive_after_lookup_connections_closed() {
         node.wait_for_event(is_query_finished).await;
 
         let query = node.state.queries.get(query).expect("the query has just ended").clone();
-        assert_eq!(query.acknowledged_by.len(), 20, "{:?}", query.verdict);
+        assert_eq!(query.acknowledgment_count(), 20, "{:?}", query.verdict);
         network.wait_for_requests(kind, &query.key, 20).await;
     }
 }

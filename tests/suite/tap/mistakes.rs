@@ -475,7 +475,7 @@ fn js_libp2p_adapter_reports_correct_counts() {
     let [correcting_get, get, put] = queries[..] else { panic!("expected three queries: {queries:?}") };
 
     assert_eq!((put.requests, put.responses, put.failures), (7, 5, 2));
-    assert_eq!(put.acknowledged_by.len(), 2, "{:?}", put.format_result());
+    assert_eq!(put.acknowledgment_count(), 2, "{:?}", put.format_result());
     assert_eq!(put.failed_stores, 1, "{:?}", put.format_result());
 
     assert_eq!((get.requests, get.responses, get.failures), (4, 3, 1));
@@ -484,5 +484,5 @@ fn js_libp2p_adapter_reports_correct_counts() {
 
     assert_eq!((correcting_get.requests, correcting_get.responses, correcting_get.failures), (5, 4, 1));
     assert_eq!(correcting_get.values.len(), 2, "{:?}", correcting_get.format_result());
-    assert_eq!(correcting_get.acknowledged_by.len(), 1, "{:?}", correcting_get.format_result());
+    assert_eq!(correcting_get.acknowledgment_count(), 1, "{:?}", correcting_get.format_result());
 }

@@ -247,7 +247,7 @@ fn summarize(query: &Query) -> FinishedQuery {
         verdict: query.result_notice().map_or_default(|notice| notice.text()),
         rounds: query.lookups.iter().map(Lookup::hop_count).max().unwrap_or(0),
         duration: query.finished.unwrap_or(query.started).since(query.started),
-        stored: query.acknowledged_by.iter().copied().collect(),
+        stored: query.acknowledgers().collect(),
         values: query.values.iter().map(|found| found.value.clone()).collect(),
         providers: query.providers.iter().copied().collect(),
         more_providers: query.dropped_providers,

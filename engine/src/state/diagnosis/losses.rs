@@ -6,8 +6,8 @@ use std::time::Duration;
 
 use crate::{
     dht::{
-        Change, ChangeCause, Direction, Failure, MAX_SMALL_NETWORK, Multiaddr, PeerId, Phase, QueryId, RoutingChange,
-        Rpc, RpcKind, Timestamp, Via, short_id,
+        Change, ChangeCause, Direction, Failure, MAX_SMALL_NETWORK, Multiaddr, PeerId, Phase, RoutingChange, Rpc,
+        RpcKind, Timestamp, Via, short_id,
     },
     state::{
         Lookup, Peer, PeerStatus, State,
@@ -145,14 +145,6 @@ impl State {
         let was_needed = !rpc.late || rpc.kind == RpcKind::PutValue;
         if was_needed && matches!(rpc.phase, Phase::Failed { failure: Failure::TimedOut }) {
             self.peers.on_no_response(rpc.peer, now);
-        }
-    }
-
-    /// Makes the peers silent that a finished query has waited for in vain. kad gives up on them without an event.
-    pub(in crate::state) fn detect_unreported_timeouts(&mut self, query: QueryId, now: Timestamp) {
-        let Some(lookup) = self.queries.get(query).and_then(|query| query.lookup()) else { return };
-        for peer in lookup.silent_peers(now) {
-            self.peers.on_no_response(peer.id, now);
         }
     }
 

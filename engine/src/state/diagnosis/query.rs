@@ -119,7 +119,7 @@ impl State {
     pub fn diagnose_refusal(&self, query: &Query) -> Option<Refusal> {
         let reasons = query.store_results().filter_map(|(peer, result)| {
             let is_kadscope = query.has_receipt(&peer) || self.peers.get(&peer).is_some_and(Peer::is_kadscope);
-            match (result, query.acknowledged_by.contains(&peer)) {
+            match (result, query.has_acknowledged(&peer)) {
                 (StoreResult::KeptOther, true) => Some(Refusal::Race),
                 // A kadscope peer acknowledges whatever it has room for.
                 (StoreResult::KeptOther | StoreResult::Declined, _) if is_kadscope => Some(Refusal::Full),
@@ -131,7 +131,22 @@ impl State {
         reasons.reduce(|first, second| if first == second { first } else { Refusal::FullOrInvalid })
     }
 
-    /// Finds the peers that delay a query at the time `now`, or that have delayed it.
+    /// Finds the peers that delay a whole query. A bootstrap may have waited for other peers in each of its lookups.
+    pub fn diagnose_total_delay(&self, query: &Query, now: Timestamp) -> Option<Delay> {
+        let delays = query.lookups.iter().filter_map(|lookup| self.diagnose_delay(query, lookup, now));
+        let mut unresponsive = delays.filter(|delay| matches!(delay.kind, DelayKind::Unresponsive(_)));
+        let Some(mut total) = unresponsive.next().filter(|_| query.finished.is_some()) else {
+            return self.diagnose_delay(query, query.lookup()?, now);
+        };
+        for peer in unresponsive.flat_map(|delay| delay.peers) {
+            if !total.peers.contains(&peer) {
+                total.peers.push(peer);
+            }
+        }
+        Some(total)
+    }
+
+    /// Finds the peers that delay one lookup of a query at the time `now`, or that have delayed it.
     pub fn diagnose_delay(&self, query: &Query, lookup: &Lookup, now: Timestamp) -> Option<Delay> {
         if query.outcome.unseen {
             return None;
@@ -180,7 +195,7 @@ impl State {
     /// Returns whether a value beyond libp2p-kad's limit was sent, and no peer has acknowledged it.
     fn is_value_oversized(&self, query: &Query) -> bool {
         let was_sent = query.store_requests > 0 || (query.finished_before_attach() && query.failures > 0);
-        if query.kind.is_provide() || !query.kind.stores() || !was_sent || !query.acknowledged_by.is_empty() {
+        if query.kind.is_provide() || !query.kind.stores() || !was_sent || query.acknowledgment_count() > 0 {
             return false;
         }
         // The message contains the key twice.
@@ -199,7 +214,7 @@ impl State {
         if recipients.iter().all(|peer| self.peers.get(peer).is_some_and(Peer::has_left)) {
             return Some(FailureCause::Unconfirmed { departed: recipients });
         }
-        (!query.acknowledged_by.is_empty()).then(|| FailureCause::Unconfirmed { departed: Vec::new() })
+        (query.acknowledgment_count() > 0).then(|| FailureCause::Unconfirmed { departed: Vec::new() })
     }
 }
 

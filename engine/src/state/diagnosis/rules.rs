@@ -70,7 +70,7 @@ impl State {
         // The key of a query can have a reported position, which the keys of records do not.
         let key = Key::new(query.key.bytes());
         let uses_libp2p_kad = !self.has_custom_name() && (self.session.program.is_none() || self.is_tapped());
-        uses_libp2p_kad || query.acknowledged_by.contains(&self.session.peer) || self.records.find_value(&key).is_some()
+        uses_libp2p_kad || query.is_stored_on(&self.session.peer) || self.records.find_value(&key).is_some()
     }
 
     /// Decides what the lookup of a query that has just started must achieve.

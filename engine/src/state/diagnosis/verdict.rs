@@ -123,8 +123,8 @@ fn append_sentence(text: &mut Message, sentence: Option<impl Into<Message>>) {
 /// Returns the preliminary verdict on a running query, once it has reached its quorum.
 pub(in crate::state) fn early_verdict(query: &Query) -> Option<Verdict> {
     match query.kind {
-        Kind::Put if query.acknowledged_by.len() >= query.quorum_size => {
-            let mut text = opening(format!("acknowledged by {}", query.acknowledged_by.len()));
+        Kind::Put if query.acknowledgment_count() >= query.quorum_size => {
+            let mut text = opening(format!("acknowledged by {}", query.acknowledgment_count()));
             let pending = query.pending_stores();
             if pending > 0 {
                 let _ = write!(text, ", waiting for {pending} more");
@@ -192,6 +192,9 @@ fn describe_hashed_text(query: &Query, state: &State) -> Option<String> {
 
 /// Returns the verdict on a query whose result was observed.
 fn observed_verdict(query: &Query, state: &State) -> Verdict {
+    if query.outcome.is_withdrawn {
+        return success(opening("nothing sent") + ", because the record was removed or ran out during the lookup");
+    }
     let mut verdict = match query.kind {
         Kind::Get => values::get_verdict(query, state),
         Kind::Put => values::put_verdict(query, state),
@@ -226,10 +229,17 @@ fn observed_verdict(query: &Query, state: &State) -> Verdict {
 }
 
 fn bootstrap_verdict(query: &Query, state: &State) -> Verdict {
-    if query.responses == 0 {
-        return explain_no_response(query, state).into_verdict("no answer");
-    }
     let failures = FailureSummary::from_query(query);
+    if query.responses == 0 {
+        // Nothing else ends a join before any of its requests has a result.
+        let is_replaced =
+            query.is_routine() && query.requests > 0 && failures.format().is_none() && !query.outcome.timed_out;
+        return if is_replaced {
+            success(opening("replaced by another bootstrap"))
+        } else {
+            explain_no_response(query, state).into_verdict("no answer")
+        };
+    }
     let answered = opening(format!("{} of {} requests answered", query.responses, query.requests));
     let added = query.join.as_ref().map_or_default(|join| format!(", {} added", format_peer_count(join.added.len())));
     let table = format!("{added}, {} in the routing table", format_peer_count(state.buckets.entry_count()));
@@ -238,8 +248,11 @@ fn bootstrap_verdict(query: &Query, state: &State) -> Verdict {
             + failures.format_suffix()
             + failures::unneeded_suffix(query)
             + table
-            + failures.cause_suffix()
-            + timeout_suffix(query),
+            + query.join_gap().map_or_else(
+                || timeout_suffix(query).into(),
+                |gap| Message::from(". ") + into_warning(format!("The join is incomplete, because {gap}")),
+            )
+            + failures.cause_suffix(),
     )
 }
 

@@ -4,7 +4,7 @@ mod join;
 mod requests;
 mod stores;
 
-pub use join::{JoinRecord, ReachedBucket};
+pub use join::{JoinGap, JoinRecord, ReachedBucket};
 pub use requests::{RequestId, RequestReport, Response, Stage};
 pub use stores::StoreResult;
 
@@ -38,8 +38,8 @@ use crate::{
 use requests::QueryRequest;
 use stores::Evidence;
 
-/// Limit on the lookups kept per bootstrap, which runs one for each bucket beyond the closest non-empty one.
-const MAX_LOOKUPS: usize = 24;
+/// Limit on the lookups kept per bootstrap, which runs one for each of 16 buckets, and a few for its neighbors.
+const MAX_LOOKUPS: usize = 40;
 /// Limit on the distinct values kept per query. Two values are a disagreement; many more suggest an attack.
 const MAX_VALUES: usize = 20;
 /// Limit on the providers kept once a query has finished. kad's store keeps 20 per key, but Kubo keeps thousands.
@@ -126,7 +126,7 @@ pub struct Query {
     /// The number of store requests (`PUT_VALUE` or `ADD_PROVIDER`) that were started.
     pub store_requests: u32,
     /// The peers that acknowledged the value, or that were sent `ADD_PROVIDER`.
-    pub acknowledged_by: BTreeSet<PeerId>,
+    acknowledged_by: BTreeSet<PeerId>,
     /// The number of store requests that failed or were refused.
     pub failed_stores: u32,
     /// The number of store requests that were never sent because the connection had closed.
@@ -396,6 +396,11 @@ impl Query {
             && holders.all(Option::is_none)
     }
 
+    /// Returns whether the query counts as a success, but has less to show than the user has asked for.
+    pub fn is_partial_success(&self) -> bool {
+        self.is_successful() && (self.is_found_only_locally() || self.join_gap().is_some())
+    }
+
     /// Returns whether a `put` or `provide` has reached no peer, and has left its record to be sent later.
     pub fn is_queued_locally(&self) -> bool {
         self.deferral == Some(Deferral::Queued) && self.responses == 0
@@ -546,6 +551,15 @@ impl Query {
         newest::choose(&self.key, &copies, self.quorum_size, self.wall_clock_start)
     }
 
+    /// Returns whether an event of one of its requests shows that the latest lookup has just ended.
+    pub(in crate::state) fn is_past_lookup(&self, rpc: &Rpc) -> bool {
+        let has_other_key =
+            || self.lookups.last().zip(rpc.key.as_ref()).is_some_and(|(lookup, key)| lookup.key.bytes() != key.bytes());
+        let is_store = matches!(rpc.kind, RpcKind::PutValue | RpcKind::AddProvider);
+        let starts_lookup = self.kind == Kind::Bootstrap && starts_request(rpc) && has_other_key();
+        self.finished.is_none() && self.store_requests == 0 && (rpc.late || is_store || starts_lookup)
+    }
+
     /// Handles an outbound request or its result. `node_step` is the current step if the node is paused.
     pub(in crate::state) fn on_rpc(&mut self, rpc: &Rpc, peers: &Peers, node_step: Option<u64>, now: Timestamp) {
         if self.discard_provider_without_address(rpc, peers) {
@@ -675,7 +689,8 @@ impl Query {
                 lookup.check_end(now);
             }
             // A timeout excuses missing copies only if the query was still waiting for something.
-            if self.kind.stores() && !outcome.unseen && (!outcome.timed_out || lookup.is_complete_and_idle(now)) {
+            let has_stored = self.kind.stores() && !outcome.unseen && !outcome.is_withdrawn;
+            if has_stored && (!outcome.timed_out || lookup.is_complete_and_idle(now)) {
                 lookup.check_copies();
             }
             if outcome.timed_out {
@@ -755,6 +770,7 @@ impl Query {
             self.lookups.remove(0);
         }
         self.lookups.push(next);
+        self.abandon_lookup_requests(now);
     }
 
     /// Removes a provider from the lookup if `rpc` reports that kad has no address for it, unless a response also

@@ -135,7 +135,7 @@ pub fn score_query<'a>(query: &'a Query, state: &State) -> Option<QueryScore<'a>
         population,
         found: closest.len() - missed.len(),
         missed,
-        stored: closest.iter().filter(|peer| query.acknowledged_by.contains(peer)).count(),
+        stored: closest.iter().filter(|peer| query.is_stored_on(peer)).count(),
         holders: truth.holders.len() - usize::from(is_local_holder),
         is_local_holder,
         is_local_among_closest: farthest_distance.is_some_and(|farthest| local_distance < farthest),

@@ -34,6 +34,8 @@ pub(in crate::state) struct Transition {
     /// This is `None` if the start of the request was not observed.
     pub(in crate::state) number: Option<u64>,
     pub(in crate::state) is_new: bool,
+    /// Whether the event only confirms that the request has failed.
+    pub(super) is_repeat: bool,
     /// The status until now, if a request of the same query and kind to this peer was open.
     pub(super) was: Option<SentStatus>,
     pub(in crate::state) progress: Progress,
@@ -69,6 +71,12 @@ impl SentRequests {
         self.entries.get(self.index_of(number)?)
     }
 
+    /// Returns the kind of a query's open request to a peer, unless that stores a record.
+    pub(in crate::state) fn open_kind(&self, query: QueryId, peer: PeerId) -> Option<RpcKind> {
+        let kinds = [RpcKind::FindNode, RpcKind::GetValue, RpcKind::GetProviders];
+        kinds.into_iter().find(|&kind| self.open.contains_key(&Slot { query: Some(query), peer, kind }))
+    }
+
     fn index_of(&self, number: u64) -> Option<usize> {
         usize::try_from(number.checked_sub(self.entries.front()?.number)?).ok()
     }
@@ -80,12 +88,17 @@ impl SentRequests {
         let is_new = match rpc.phase {
             Phase::Dialing | Phase::Asked { after_dial: false } => true,
             // A request can be dropped while its peer is being dialed, or redialed after its connection has closed.
-            Phase::NotSent => open.is_none(),
+            Phase::NotSent => open.is_none() && matches!(rpc.kind, RpcKind::PutValue | RpcKind::AddProvider),
             _ => false,
         };
         let (number, mut progress) =
             if is_new { self.start(slot, now) } else { open.unwrap_or_else(|| self.find_ended(slot, now)) };
-        progress.advance(rpc, now);
+        // A timeout can be seen before the node reports the end of the request.
+        let has_failed = was.is_none() && matches!(progress.status, SentStatus::Failed(_));
+        let is_repeat = has_failed && matches!(rpc.phase, Phase::Failed { .. } | Phase::NotSent);
+        if !is_repeat {
+            progress.advance(rpc, now);
+        }
 
         let index = number.and_then(|number| self.index_of(number));
         if let Some(listed) = index.and_then(|index| self.entries.get_mut(index)) {
@@ -101,7 +114,7 @@ impl SentRequests {
             }
             self.open.insert(slot, (number, progress.clone()));
         }
-        Transition { number, is_new, was, progress }
+        Transition { number, is_new, is_repeat, was, progress }
     }
 
     fn start(&mut self, Slot { query, peer, kind }: Slot, now: Timestamp) -> (Option<u64>, Progress) {

@@ -181,7 +181,7 @@ fn result(scene: &Scene, query: &Query, lookup: &Lookup) -> Option<String> {
         _ if !is_finished => None,
         Kind::Put | Kind::Republish | Kind::Replicate => Some(stored_value(scene, query, lookup)),
         Kind::Provide | Kind::Reprovide => {
-            Some(format!("Announced to {}.", recipients_phrase(scene, query, lookup, query.acknowledged_by.len())))
+            Some(format!("Announced to {}.", recipients_phrase(scene, query, lookup, query.acknowledgment_count())))
         }
         Kind::Closest if breaks_rule(scene, query) => None,
         Kind::Closest => Some(found_closest(scene, query, lookup)),
@@ -403,9 +403,9 @@ fn explain(scene: &Scene, query: &Query, lookup: &Lookup) -> String {
     if query.store_requests > 0 {
         let recipients = recipients_phrase(scene, query, lookup, query.store_requests as usize);
         return if query.kind.is_provide() {
-            format!("Announcing this node to {recipients}: {} sent so far.", query.acknowledged_by.len())
+            format!("Announcing this node to {recipients}: {} sent so far.", query.acknowledgment_count())
         } else {
-            format!("Sending the value to {recipients}: {} acknowledged so far.", query.acknowledged_by.len())
+            format!("Sending the value to {recipients}: {} acknowledged so far.", query.acknowledgment_count())
         };
     }
     if state.session.disjoint_paths {

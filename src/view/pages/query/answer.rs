@@ -114,7 +114,7 @@ fn holders(scene: &Scene, query: &Query) -> Option<(&'static str, Vec<PeerId>)> 
             ("found on", holders.map(|holder| holder.unwrap_or(local_peer)).collect())
         }
         Kind::Put | Kind::Republish | Kind::Replicate => ("stored on", query.stored_on().collect()),
-        Kind::Provide | Kind::Reprovide => ("sent to", query.acknowledged_by.iter().copied().collect()),
+        Kind::Provide | Kind::Reprovide => ("sent to", query.stored_on().collect()),
         Kind::Providers => {
             ("providers", query.ranked_providers(scene.state).into_iter().map(|(_, peer)| peer).collect())
         }

@@ -98,7 +98,7 @@ fn write_counts(page: &mut PageWriter, scene: &Scene, query: &Query) {
     }
 
     if query.store_requests > 0 {
-        let stored = u32::try_from(query.acknowledged_by.len()).unwrap_or(u32::MAX);
+        let stored = u32::try_from(query.acknowledgment_count()).unwrap_or(u32::MAX);
         let results = [
             (stored, if query.kind.is_provide() { "sent" } else { "acknowledged" }),
             (query.failed_stores, "failed"),

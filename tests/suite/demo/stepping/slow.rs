@@ -27,9 +27,9 @@ async fn assert_survives_slow_stepping(
 
     // Provider records are not acknowledged, so they may still be in flight.
     let query = network.node.state.queries.get(query).expect("the query has just ended").clone();
-    network.wait_for_requests(kind, &query.key, query.acknowledged_by.len()).await;
-    assert_eq!(query.acknowledged_by.len(), network.recipient_count(kind, &query.key), "{:?}", query.verdict);
-    assert!(!query.acknowledged_by.is_empty(), "{:?}", query.verdict);
+    network.wait_for_requests(kind, &query.key, query.acknowledgment_count()).await;
+    assert_eq!(query.acknowledgment_count(), network.recipient_count(kind, &query.key), "{:?}", query.verdict);
+    assert!(query.acknowledgment_count() > 0, "{:?}", query.verdict);
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -61,7 +61,14 @@ fn closest_holders(truth: &GroundTruth) -> BTreeSet<PeerId> {
 async fn provide_and_wait(network: &mut NodeHarness, name: &str) {
     network.run_ok(&format!("provide {name}")).await;
 
-    let recipients = network.state.queries.iter().next().expect("the query has just finished").acknowledged_by.clone();
+    let recipients = network
+        .state
+        .queries
+        .iter()
+        .next()
+        .expect("the query has just finished")
+        .stored_on()
+        .collect::<std::collections::BTreeSet<_>>();
     let provider = network.state.session.peer;
     let holders = |demo: &DemoNetwork| {
         demo.provider_holders(&key(name), &provider).map(|node_index| demo.nodes[node_index].peer).collect()

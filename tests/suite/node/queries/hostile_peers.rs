@@ -352,8 +352,8 @@ async fn response_of_wrong_type_does_not_acknowledge_a_put() {
     }
 
     let (query, result) = run_query(&mut network, "put mine value").await;
-    assert_eq!(query.acknowledged_by.len(), HONEST_PEER_COUNT, "{result}");
-    assert!(!query.acknowledged_by.contains(&mismatching_peer), "{result}");
+    assert_eq!(query.acknowledgment_count(), HONEST_PEER_COUNT, "{result}");
+    assert!(!query.is_stored_on(&mismatching_peer), "{result}");
     assert_facts(&result, "acknowledged by 9 of 10 peers…1 did not store it");
 
     // These responses must not block stepping through a paused lookup either.

@@ -313,7 +313,7 @@ mod slow {
             {
                 let output = network.run_ok(&line).await;
                 let query = last_query(&network).clone();
-                assert!(!query.acknowledged_by.is_empty(), "{output}");
+                assert!(query.acknowledgment_count() > 0, "{output}");
 
                 // Provider announcements are not acknowledged, so they may still be in flight.
                 let holders = |network: &NodeHarness| -> BTreeSet<PeerId> {
@@ -321,7 +321,7 @@ mod slow {
                     demo.holders(holding, &query.key).map(|node_index| demo.nodes[node_index].peer).collect()
                 };
                 within_deadline("the holders", async {
-                    while !query.acknowledged_by.is_subset(&holders(&network)) {
+                    while !query.acknowledgers().all(|peer| holders(&network).contains(&peer)) {
                         network.demo.changed().await.expect("the network should be running");
                     }
                 })

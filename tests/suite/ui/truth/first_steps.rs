@@ -164,7 +164,7 @@ async fn lone_node_warns_in_both_panes_and_draws_no_empty_axis() {
     assert_shows(&screen, "! get foo  ");
 
     let _bob = NodeHarness::join(&[&alice], |_| {}).await;
-    let is_delivered = |query: &Query| !query.acknowledged_by.is_empty() && query.finished.is_some();
+    let is_delivered = |query: &Query| query.acknowledgment_count() > 0 && query.finished.is_some();
     alice.wait_for_state(|state| state.queries.iter().any(is_delivered)).await;
     let world = world_of(&alice);
     let put = world.state.queries.iter().find(|query| is_delivered(query)).expect("the value was delivered");

@@ -725,8 +725,14 @@ fn query_events() -> Vec<(Event, Derived)> {
         |peer, value: &[u8]| Event::Node(NodeEvent::RecordFound { query: QUERY_ID, peer, value: value.to_vec() });
     let finished =
         |outcome| Event::Node(NodeEvent::QueryFinished { query: QUERY_ID, asked: 3, answered: 2, failed: 1, outcome });
-    let full_outcome =
-        Outcome { timed_out: true, closest: vec![peer(2)], unseen: true, unconfirmed: vec![peer(3)], is_unused: true };
+    let full_outcome = Outcome {
+        timed_out: true,
+        closest: vec![peer(2)],
+        unseen: true,
+        unconfirmed: vec![peer(3)],
+        is_unused: true,
+        is_withdrawn: false,
+    };
     let unresponsive = PeerCopy::failed(peer(3), Failure::Idle(Duration::from_secs(10)));
 
     let copies = CopyReport::new(RecordKind::Value, Vec::new(), false);
@@ -759,6 +765,7 @@ fn query_events() -> Vec<(Event, Derived)> {
         (finished(Outcome::default()), Derived::Nothing),
         (finished(Outcome::default()), minimal_derived),
         (finished(full_outcome), full_derived.clone()),
+        (finished(Outcome { is_withdrawn: true, ..Outcome::default() }), Derived::Nothing),
         (Event::ReadBack { query: QUERY_ID, holders: 17 }, full_derived.clone()),
         (Event::StoreChecked { query: QUERY_ID, checks: Vec::new() }, Derived::Nothing),
         (

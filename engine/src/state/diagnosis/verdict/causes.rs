@@ -104,7 +104,7 @@ fn describe_delay(query: &Query, state: &State, verdict: &Verdict) -> Option<Mes
         return None;
     }
     let finished_at = query.finished?;
-    let Delay { peers, kind } = state.diagnose_delay(query, query.lookup()?, finished_at)?;
+    let Delay { peers, kind } = state.diagnose_total_delay(query, finished_at)?;
 
     let names = Message::list(&peers, MAX_LISTED_PEERS, 0);
     // The direct requests that follow the lookup are not part of this time.

@@ -24,7 +24,7 @@ pub(super) fn provide_verdict(query: &Query, state: &State) -> Verdict {
     let failures = FailureSummary::new(query.failed_stores, failed_peers.filter_map(|peer| peer.failure.as_ref()));
     let is_reprovide = query.kind == Kind::Reprovide;
 
-    let sent_count = query.acknowledged_by.len();
+    let sent_count = query.acknowledgment_count();
     if sent_count == 0 {
         let explanation = if query.store_requests == 0 {
             explain_nothing_sent(query, state)
@@ -82,7 +82,7 @@ pub(super) fn provide_verdict(query: &Query, state: &State) -> Verdict {
 pub(super) fn count_full_peers(query: &Query) -> usize {
     let Some(truth) = &query.truth else { return 0 };
     let Some(informed_nodes) = &truth.provider_holders else { return 0 };
-    query.acknowledged_by.iter().filter(|peer| truth.holders.contains(peer) && !informed_nodes.contains(peer)).count()
+    query.acknowledgers().filter(|peer| truth.holders.contains(peer) && !informed_nodes.contains(peer)).count()
 }
 
 /// Counts the nodes that know this node as the only provider of a key.
@@ -126,7 +126,7 @@ fn advise_on_external_address(query: &Query, state: &State) -> Option<Message> {
         earlier.kind == Kind::Provide
             && earlier.id != query.id
             && earlier.verdict.is_some()
-            && !earlier.acknowledged_by.is_empty()
+            && earlier.acknowledgment_count() > 0
     };
     Some(if state.queries.iter().any(was_advised) { advice.into_confirmation() } else { advice })
 }
@@ -138,7 +138,7 @@ fn ignored_announcement_suffix(query: &Query, state: &State) -> String {
     let go_count = count_recipients(query, state, AgentQuirks::rejects_long_key);
     let total = js_count + go_count;
 
-    if query.outcome.is_unused && total < query.acknowledged_by.len() {
+    if query.outcome.is_unused && total < query.acknowledgment_count() {
         return ". The announcement included no externally reachable address. Go, JavaScript and Python peers will \
                 ignore the announcement. Other peers will return it only if this node is in their routing table. Set \
                 an address with --external ADDR"
@@ -173,7 +173,7 @@ fn describe_version_dependence(query: &Query, state: &State) -> Option<String> {
 
 /// Counts the recipients of an announcement whose implementation has a quirk for its key.
 fn count_recipients(query: &Query, state: &State, has_quirk: fn(AgentQuirks, &[u8]) -> bool) -> usize {
-    query.acknowledged_by.iter().filter(|peer| has_quirk(state.peers.quirks(peer), query.key.bytes())).count()
+    query.acknowledgers().filter(|peer| has_quirk(state.peers.quirks(peer), query.key.bytes())).count()
 }
 
 pub(super) fn providers_verdict(query: &Query, state: &State) -> Verdict {

@@ -99,7 +99,7 @@ fn compare_providers(query: &Query, score: &QueryScore) -> Option<String> {
 
 fn compare_store(query: &Query, state: &State, score: &QueryScore) -> Option<String> {
     let is_provide = matches!(query.kind, Kind::Provide | Kind::Reprovide);
-    if query.acknowledged_by.is_empty() || (is_provide && count_full_peers(query) == query.acknowledged_by.len()) {
+    if query.acknowledgment_count() == 0 || (is_provide && count_full_peers(query) == query.acknowledgment_count()) {
         return None;
     }
     // In this case, the sentence about the liars is more informative.
@@ -136,7 +136,7 @@ pub(super) fn describe_liars(query: &Query, state: &State) -> Option<String> {
     let lookup = query.lookup()?;
 
     let relevant_peers: Vec<PeerId> = if query.kind.stores() {
-        query.acknowledged_by.iter().copied().collect()
+        query.acknowledgers().collect()
     } else if query.values.is_empty() && query.providers.is_empty() {
         lookup.closest_responders().map(|peer| peer.id).collect()
     } else {
@@ -258,7 +258,7 @@ fn compare_with_crawl(query: &Query) -> Option<Message> {
     }
 
     let (action, count) = if query.kind.stores() {
-        (store_action(query), crawl.closest.iter().filter(|peer| query.acknowledged_by.contains(peer)).count())
+        (store_action(query), crawl.closest.iter().filter(|peer| query.is_stored_on(peer)).count())
     } else {
         ("Found", crawl.closest.iter().filter(|peer| lookup.has_response_from(peer)).count())
     };

@@ -336,7 +336,7 @@ impl StoreResults {
         let mut falsely_acknowledged = 0;
         let mut unchecked = 0;
         for (peer, result) in query.store_results() {
-            match (query.acknowledged_by.contains(&peer), result) {
+            match (query.has_acknowledged(&peer), result) {
                 (true, StoreResult::KeptOther | StoreResult::Declined) => falsely_acknowledged += 1,
                 (_, StoreResult::Unconfirmed) => unchecked += 1,
                 (false, StoreResult::Stored) => unacknowledged.same_value += 1,
@@ -355,7 +355,7 @@ impl StoreResults {
         let failure_count = failures.len().max(failed.saturating_sub(unacknowledged.total())).min(failed);
         Self {
             requests: query.store_requests as usize,
-            acknowledged: query.acknowledged_by.len(),
+            acknowledged: query.acknowledgment_count(),
             falsely_acknowledged,
             unchecked,
             unacknowledged,

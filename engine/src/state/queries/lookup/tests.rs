@@ -445,7 +445,7 @@ fn bootstrap_keeps_its_last_lookups() {
     let lookup = Lookup::new(first_key.clone(), &peers, &[], 20, 3, at_secs(0));
     queries.on_started(Query::new(id, Kind::Bootstrap, first_key, Cause::Automatic, lookup, 1, at_secs(0)));
     let peer = PeerId::random();
-    for index in 0..30u64 {
+    for index in 0..46u64 {
         for phase in [Phase::Asked { after_dial: false }, Phase::Answered { closer: vec![], unroutable: 0 }] {
             let message = Rpc { key: Some(Key::new(index.to_string())), ..rpc(RpcKind::FindNode, peer, phase) };
             assert!(queries.update(id, |query| query.on_rpc(&message, &peers, None, at_secs(index))));
@@ -453,7 +453,7 @@ fn bootstrap_keeps_its_last_lookups() {
     }
     let query = queries.get(id).expect("the query should exist");
     let keys: Vec<String> = query.lookups.iter().map(|lookup| lookup.key.to_string()).collect();
-    let expected: Vec<String> = (6..30).map(|index| index.to_string()).collect();
+    let expected: Vec<String> = (6..46).map(|index| index.to_string()).collect();
     assert_eq!(keys, expected);
     assert!(
         query.lookups.iter().all(|lookup| lookup.peer(&peer).is_some_and(|entry| entry.stage == PeerStage::Responded))

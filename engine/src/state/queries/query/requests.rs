@@ -47,15 +47,8 @@ pub(super) struct QueryRequest {
     is_slow: bool,
     /// The closest peer in the response, if that is closer to the key than the recipient.
     closer: Option<PeerId>,
-    /// Set if the request was open when its lookup ended.
-    abandoned: Option<Abandoned>,
-}
-
-#[derive(Clone, Copy, Debug)]
-struct Abandoned {
-    at: Timestamp,
-    /// Whether the lookup had given up on the peer, as opposed to no longer needing it.
-    has_timed_out: bool,
+    /// When its lookup ended without needing the result.
+    cut_off_at: Option<Timestamp>,
 }
 
 /// All that is known about a request now.
@@ -76,6 +69,16 @@ pub struct RequestReport {
     /// The time until the result, or else until the end of the lookup. It includes a dial only if that was all.
     pub time: Option<Duration>,
     pub response: Response,
+}
+
+impl RequestReport {
+    /// Returns whether the query's result counts the request as failed. A client is not expected to respond.
+    pub fn has_failed(&self) -> bool {
+        let (Response::Failed(failure) | Response::Store(StoreResult::Failed(failure))) = &self.response else {
+            return false;
+        };
+        !self.is_cut_off && *failure != Failure::NoProtocol
+    }
 }
 
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -133,7 +136,7 @@ impl Query {
         }
         let request = &mut self.sent[index];
         if rpc.late && request.awaits_lookup_response() {
-            request.abandoned = Some(Abandoned { at: now, has_timed_out: false });
+            request.cut_off_at = Some(now);
         }
         request.progress = transition.progress;
         None
@@ -170,22 +173,22 @@ impl Query {
             progress,
             is_slow: false,
             closer: None,
-            abandoned: None,
+            cut_off_at: None,
         });
         Some(RequestId::Sent(number))
     }
 
     /// Marks the requests that the lookup no longer waits for.
     pub(super) fn abandon_lookup_requests(&mut self, now: Timestamp) {
-        for index in 0..self.sent.len() {
-            let request = &self.sent[index];
-            if request.awaits_lookup_response() {
-                let position = Position::from_peer(&request.to);
-                let lookup = self.lookup_with(&position);
-                let is_silent =
-                    |lookup: &Lookup| lookup.peer_at(&position).is_some_and(|peer| lookup.is_silent(peer, now));
-                self.sent[index].abandoned = Some(Abandoned { at: now, has_timed_out: lookup.is_some_and(is_silent) });
-            }
+        for request in self.sent.iter_mut().filter(|request| request.awaits_lookup_response()) {
+            request.cut_off_at = Some(now);
+        }
+    }
+
+    /// Takes over a timeout that the node has not reported. The lookup has counted it already.
+    pub(in crate::state) fn on_timed_out(&mut self, transition: Transition) {
+        if let Some(index) = transition.number.and_then(|number| self.index_of(number)) {
+            self.sent[index].progress = transition.progress;
         }
     }
 
@@ -218,7 +221,7 @@ impl Query {
     }
 
     fn report_sent(&self, request: &QueryRequest) -> RequestReport {
-        let &QueryRequest { to, kind, stage, referrer, bucket, is_slow, abandoned, ref progress, .. } = request;
+        let &QueryRequest { to, kind, stage, referrer, bucket, is_slow, cut_off_at, ref progress, .. } = request;
         let response = self.describe_response(request);
         RequestReport {
             to,
@@ -229,8 +232,8 @@ impl Query {
             started_at: progress.started_at,
             is_sent: progress.is_sent(),
             is_slow,
-            is_cut_off: abandoned.is_some_and(|end| !end.has_timed_out) && response != Response::Unseen,
-            time: progress.time().or(abandoned.map(|end| progress.time_until(end.at))),
+            is_cut_off: cut_off_at.is_some() && response != Response::Unseen,
+            time: progress.time().or(cut_off_at.map(|end| progress.time_until(end))),
             response,
         }
     }
@@ -246,8 +249,7 @@ impl Query {
             return Response::Value(preview_if_plain(&self.key, value));
         }
         match &request.progress.status {
-            SentStatus::Dialing | SentStatus::Waiting => match request.abandoned {
-                Some(end) if end.has_timed_out => Response::Failed(Failure::TimedOut),
+            SentStatus::Dialing | SentStatus::Waiting => match request.cut_off_at {
                 _ if self.outcome.unseen => Response::Unseen,
                 None if !self.outcome.timed_out => Response::Awaited,
                 _ => Response::Unknown,
@@ -266,11 +268,18 @@ impl Query {
         }
     }
 
+    /// Returns the kind of the direct requests with which the query checks its peers.
+    pub(in crate::state) fn check_kind(&self) -> RpcKind {
+        match RecordKind::for_query(self.kind) {
+            RecordKind::Value => RpcKind::GetValue,
+            RecordKind::Provider => RpcKind::GetProviders,
+        }
+    }
+
     fn report_check(&self, peer: &PeerId) -> RequestReport {
-        let is_about_value = RecordKind::for_query(self.kind) == RecordKind::Value;
         RequestReport {
             to: *peer,
-            kind: if is_about_value { RpcKind::GetValue } else { RpcKind::GetProviders },
+            kind: self.check_kind(),
             stage: Stage::Check,
             referrer: None,
             bucket: None,
@@ -306,7 +315,7 @@ impl Query {
 
 impl QueryRequest {
     fn awaits_lookup_response(&self) -> bool {
-        matches!(self.stage, Stage::Hop(_)) && self.progress.is_open() && self.abandoned.is_none()
+        matches!(self.stage, Stage::Hop(_)) && self.progress.is_open() && self.cut_off_at.is_none()
     }
 }
 

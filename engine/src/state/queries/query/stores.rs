@@ -117,6 +117,25 @@ impl Query {
         self.store_results().filter(|(_, result)| result.is_stored()).map(|(peer, _)| peer)
     }
 
+    /// Counts the peers that have acknowledged the value or were sent the announcement, whatever they have done with it.
+    pub fn acknowledgment_count(&self) -> usize {
+        self.acknowledged_by.len()
+    }
+
+    /// Returns those peers, for what reports the protocol's view. For who has the record, use [`Self::store_result`].
+    pub fn acknowledgers(&self) -> impl Iterator<Item = PeerId> {
+        self.acknowledged_by.iter().copied()
+    }
+
+    pub(in crate::state) fn has_acknowledged(&self, peer: &PeerId) -> bool {
+        self.acknowledged_by.contains(peer)
+    }
+
+    /// Returns whether a peer counts as having stored the record.
+    pub fn is_stored_on(&self, peer: &PeerId) -> bool {
+        self.store_result(peer).is_some_and(|result| result.is_stored())
+    }
+
     /// Returns the peers that have not responded to a request about versions.
     pub fn unchecked(&self) -> &[PeerId] {
         &self.evidence.unversioned
@@ -131,7 +150,7 @@ impl Query {
         self.evidence.receipts.contains_key(peer)
     }
 
-    pub(super) fn check_of(&self, peer: &PeerId) -> Option<StoreCheck> {
+    pub(in crate::state) fn check_of(&self, peer: &PeerId) -> Option<StoreCheck> {
         self.evidence.checks.as_ref()?.get(peer).copied()
     }
 

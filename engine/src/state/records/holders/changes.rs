@@ -42,8 +42,7 @@ impl State {
         let mut changes = Changes { lacks_own_copy, is_renewed: log.received_at > Some(end), ..Changes::default() };
 
         if query.kind.stores() {
-            let mut news =
-                log.peers.iter().filter(|(peer, seen)| seen.at > end && !query.acknowledged_by.contains(peer));
+            let mut news = log.peers.iter().filter(|(peer, seen)| seen.at > end && !query.is_stored_on(peer));
             changes.has_spread = news.any(|(peer, _)| matches!(holders.get(peer), Holding::Copy | Holding::Sent));
         }
         if subject.kind == RecordKind::Provider {
@@ -83,7 +82,7 @@ impl State {
         let mut newcomers = Vec::new();
         for peer in arrivals.map(|entry| entry.peer) {
             let was_reached = matches!(holders.get(&peer), Holding::Copy | Holding::Sent);
-            if was_reached && !query.acknowledged_by.contains(&peer) && !newcomers.contains(&peer) {
+            if was_reached && !query.is_stored_on(&peer) && !newcomers.contains(&peer) {
                 newcomers.push(peer);
             }
         }

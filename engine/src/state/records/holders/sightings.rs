@@ -471,7 +471,7 @@ impl State {
         let own_expiry = own.and_then(|record| record.expires_at);
         let expiry = own_expiry.unwrap_or(query.started.after(self.session.record_ttl));
         let to_sighting = |peer: &PeerId, result: StoreResult| {
-            let was_reached = query.acknowledged_by.contains(peer) || query.outcome.unconfirmed.contains(peer);
+            let was_reached = query.has_acknowledged(peer) || query.outcome.unconfirmed.contains(peer);
             Some(match result {
                 StoreResult::Pending | StoreResult::NotSent | StoreResult::AcknowledgedLate => return None,
                 StoreResult::Failed(_) if !was_reached => return None,

@@ -55,7 +55,7 @@ impl Copies<'_> {
         for (mark, singular, plural) in departures {
             let has_mark =
                 |peer: &PeerId| self.scene.state.peers.get(peer).and_then(Mark::for_peer_fault) == Some(mark);
-            let peers: Vec<PeerId> = query.acknowledged_by.iter().copied().filter(has_mark).collect();
+            let peers: Vec<PeerId> = query.stored_on().filter(has_mark).collect();
             if !peers.is_empty() {
                 clauses.push(format!("; {} {}", self.list(&peers, max_named), inflect(peers.len(), singular, plural)));
             }

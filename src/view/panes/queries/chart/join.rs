@@ -96,6 +96,7 @@ impl<'a> JoinChart<'a> {
                     .map(|span| Span::styled(text::escape(&span.content).into_owned(), span.style))
                     .collect();
             }
+            _ if let Some(gap) = query.join_gap() => format!("The join is incomplete, because {gap}."),
             (Some(_), _) => format!("Joined: {requests} added {added}, for a routing table of {table_size}."),
         };
         vec![Span::styled(headline, scene.theme.strong)]

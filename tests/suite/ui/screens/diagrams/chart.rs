@@ -3,6 +3,7 @@
 mod piles;
 mod rows;
 mod stores;
+mod timeouts;
 
 use kadscope::{ui::ScreenMode, view::QueriesFigure};
 use kadscope_engine::{

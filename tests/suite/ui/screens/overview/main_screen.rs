@@ -127,7 +127,13 @@ fn result_of_put_counts_nodes_that_stopped_later() {
     let mut world = presented(lookups::scored());
     assert_shows(&world.screen(100, 30), "Stored on the 20 closest reachable peers and on this node.");
 
-    let holders = world.state.queries.get(QUERY).expect("the query should have ended").acknowledged_by.clone();
+    let holders = world
+        .state
+        .queries
+        .get(QUERY)
+        .expect("the query should have ended")
+        .stored_on()
+        .collect::<std::collections::BTreeSet<_>>();
     for (count, sentence) in [
         (1, "One of those peers has stopped."),
         (2, "2 of those peers have stopped."),

@@ -248,3 +248,10 @@ fn value_in_transit_to_honest_nodes_is_not_reported_as_lost() {
             "put k: acknowledged by 4 of 6 peers, 2 had not responded yet, but all 4 are sybils and discarded the record",
         );
 }
+
+#[test]
+fn peer_that_has_declined_a_value_is_not_counted_among_its_holders() {
+    let put = start_put().respond(RpcKind::FindNode, 1..=20).respond(RpcKind::PutValue, 1..=20);
+    let text = put.with_truth(1..=20, 1..=19).finish_and_check([(20, StoreCheck::Missing)]).result_text();
+    assert!(text.contains("1 of which did not actually store it. Stored on 19 of the 20"), "{text}");
+}

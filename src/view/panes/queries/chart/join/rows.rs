@@ -18,7 +18,7 @@ use kadscope_engine::{
     format::{format_peer_count, inflect, pluralize},
     state::{
         Query,
-        queries::query::{JoinRecord, ReachedBucket, RequestReport, Response, Stage},
+        queries::query::{JoinRecord, ReachedBucket, RequestReport, Stage},
     },
 };
 
@@ -260,7 +260,7 @@ impl<'a> JoinStory<'a> {
             return Vec::new();
         }
         let names = self.name_added(is_counted);
-        let failed = requests.iter().filter(|request| matches!(request.response, Response::Failed(_))).count();
+        let failed = requests.iter().filter(|request| request.has_failed()).count();
 
         let list = (1..=MAX_NAMED).contains(&names.len()).then(|| format!(" added {}", names.join(", ")));
         let (peers, style) = match names.len() {
