@@ -74,6 +74,9 @@ const REPORTED_EVENTS: usize = 10;
 /// The number of commands that can be queued for a node or demo network.
 const INBOX_CAPACITY: usize = 16;
 
+/// The IDs of the manual's exercise, for [`NodeHarness::with_ids`].
+pub(crate) const EXERCISE_IDS: &str = "1,4,7,10,11,13,14";
+
 pub(crate) fn key(text: &str) -> Key {
     Key::new(text)
 }
@@ -193,9 +196,20 @@ impl NodeHarness {
         Self::start_demo_with_config(demo::Config::new(node_count, 7, node_config)).await
     }
 
+    /// Starts a demo network of nodes with these 4-bit IDs and k = 2. The first is selected.
+    pub(crate) async fn with_ids(ids: &str, configure: impl FnOnce(&mut demo::Config)) -> Self {
+        let mut config = demo::Config::new(ids.split(',').count(), 7, node::Config { k: 2, ..default_node_config() });
+        config.ids = Some(demo::ChosenIds::parse(ids, Some(4)).expect("valid IDs"));
+        configure(&mut config);
+        Self::start_demo_with_config(config).await
+    }
+
     /// Starts a demo network with the given configuration.
     pub(crate) async fn start_demo_with_config(config: demo::Config) -> Self {
-        let (demo_tx, demo_rx) = watch::channel(DemoNetwork::new(config.node_count));
+        let mut network = DemoNetwork::new(config.node_count);
+        network.ids = config.id_space();
+        network.has_decimal_ids = config.ids.is_some();
+        let (demo_tx, demo_rx) = watch::channel(network);
         let (command_tx, command_rx) = mpsc::channel(INBOX_CAPACITY);
         let (event_tx, event_rx) = mpsc::unbounded_channel();
         let mut harness = Self::new(config.session_info(), CommandTarget::Demo(command_tx), event_rx, demo_rx);

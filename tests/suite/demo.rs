@@ -2,7 +2,8 @@
 
 mod attacks;
 mod join;
-pub(super) mod network;
+pub(super) mod lifetimes;
+mod network;
 mod record_loss;
 mod stepping;
 mod switching;

@@ -340,6 +340,12 @@ impl Config {
         self.republish_interval.min(REPLICATION_INTERVAL)
     }
 
+    /// Returns whether a lookup may end without its slow peers. Disjoint paths defend against liars, which can respond
+    /// faster than the honest peers.
+    pub(super) fn allows_early_ends(&self) -> bool {
+        self.slow_after != SlowAfter::Off && !self.disjoint_paths
+    }
+
     /// Returns how often this node's provider records are sent again.
     pub(super) fn reprovide_interval(&self) -> Duration {
         self.republish_interval.min(REPROVIDE_INTERVAL)

@@ -48,9 +48,9 @@ pub struct Policy {
     /// Whether values are handed over when a server joins and when this node exits, and whether a key can be watched.
     /// On a public network, servers come and go all the time.
     pub hands_over: bool,
-    /// Whether a value without a version keeps its expiry if an equal one arrives with an earlier one. In kad, a former
-    /// holder can shorten the life of fresh copies.
-    pub keeps_later_expiry: bool,
+    /// Whether kad's periodic jobs leave the life of a record as its publisher has meant it. In kad, an equal replica can
+    /// shorten that life, and a job can send a record that is gone.
+    pub corrects_lifetimes: bool,
 }
 
 impl Policy {
@@ -74,7 +74,7 @@ impl Policy {
         max_kept_peers: 64, // enough for a classroom, at about four pings per second
         runs_upkeep: true,
         hands_over: true,
-        keeps_later_expiry: false,
+        corrects_lifetimes: false,
     };
 
     /// The policy for a node in a demo network.
@@ -98,7 +98,7 @@ impl Policy {
         max_kept_peers: 0,
         runs_upkeep: false,
         hands_over: false,
-        keeps_later_expiry: true,
+        corrects_lifetimes: true,
     };
 
     /// The policy for a demo node with `--plain`, which joins and maintains its routing table as libp2p-kad does.

@@ -407,7 +407,7 @@ impl Queries {
         probes: &mut Probes,
         finished: FinishedQuery,
     ) {
-        let FinishedQuery { end, timed_out } = finished;
+        let FinishedQuery { end, timed_out, is_withdrawn } = finished;
         let QueryEnd { id, counts: [asked, answered, failed], result } = end;
         self.unreported_starts.retain(|query| query.id != id);
         self.typed.remove(&id);
@@ -433,7 +433,7 @@ impl Queries {
 
         let found = result.as_ref().map_or_default(closest_peers);
         let closest = found.iter().map(|info| info.peer_id).collect();
-        let mut outcome = Outcome { timed_out, closest, ..Outcome::default() };
+        let mut outcome = Outcome { timed_out, is_withdrawn, closest, ..Outcome::default() };
         let mut follow_up_result = None;
 
         match (self.follow_ups.remove(&id), observed_query) {

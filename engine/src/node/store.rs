@@ -112,7 +112,7 @@ pub(super) struct Store {
     max_records: usize,
     rules: RecordRules,
     record_ttl: Duration,
-    keeps_later_expiry: bool,
+    corrects_lifetimes: bool,
     memory: MemoryStore,
     value_infos: HashMap<RecordKey, ValueInfo>,
     /// The keys of the values that this node has put, including outdated ones.
@@ -168,7 +168,7 @@ impl Store {
             max_records: usize::MAX,
             rules: config.record_rules,
             record_ttl: config.record_ttl,
-            keeps_later_expiry: config.policy.keeps_later_expiry,
+            corrects_lifetimes: config.policy.corrects_lifetimes,
             memory: MemoryStore::with_config(me, memory_config),
             value_infos: HashMap::new(),
             own_values: HashSet::new(),
@@ -439,10 +439,12 @@ impl RecordStore for Store {
         let name = RecordName::value(to_key(&record.key));
         let stamp = Stamp::new(Version::UNKNOWN, &record.value);
         let info = ValueInfo { stamp, role: Role::Replica { sender }, published_expiry: None };
-        if self.keeps_later_expiry
+        if self.corrects_lifetimes
             && let Some(held) = self.memory.get(&record.key).filter(|held| held.value == record.value)
         {
-            record.expires = record.expires.max(held.expires);
+            // Only the publisher's own record never expires, and it goes on republishing that.
+            let Some(expiry) = held.expires else { return Ok(()) };
+            record.expires = record.expires.map(|offered| offered.max(expiry));
         }
         if self.upkeep.is_none() {
             return self.insert(record, info);

@@ -88,11 +88,11 @@ impl Kademlia {
 
     pub(super) fn send_ahead(&mut self, id: RequestId) {
         let Some(event) = self.rebuild_request(id.query, id.kind) else { return };
+        if self.queries.get(&id.query).is_some_and(|query| query.widened.is_none()) {
+            self.emit(Event::LookupWidened { id: id.query });
+        }
         let Some(query) = self.queries.get_mut(&id.query) else { return };
-        let widened = query.widened.get_or_insert_with(|| {
-            self.pending_events.push_back(ToSwarm::GenerateEvent(Event::LookupWidened { id: id.query }));
-            Box::new(Widened::new(id.kind))
-        });
+        let widened = query.widened.get_or_insert_with(|| Box::new(Widened::new(id.kind)));
         widened.ahead.insert(id.peer, false);
         widened.uncounted.requests += 1;
 

@@ -164,7 +164,7 @@ impl Kademlia {
             return false;
         }
 
-        self.poll_joins(cx);
+        self.poll_join(cx);
         if self.joins.is_finding_keys() {
             return false;
         }

@@ -47,7 +47,7 @@ pub(in crate::node) struct ConnectedPeer {
     pub(in crate::node) is_server: Option<bool>,
     /// When the peer stopped serving this DHT, unless it serves it again.
     stopped_serving_at: Option<Instant>,
-    /// What the peer has reported through identify, stored for clients that borrow the connection.
+    /// What the peer has reported through identify, if a snapshot or a client that borrows the connection needs it.
     pub(in crate::node) identified: Option<IdentifyInfo>,
     /// The peer's listen addresses if it serves this node's protocol, and empty otherwise.
     pub(super) server_addresses: Vec<Multiaddr>,

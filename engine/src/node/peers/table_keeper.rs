@@ -20,6 +20,7 @@ use crate::{
         Config,
         context::Context,
         host::suspend::SuspendDetector,
+        kademlia::JoinCause,
         listeners::{self, InterfaceChange, Listeners},
         log_target,
         routing::{Routing, table},
@@ -123,7 +124,7 @@ impl Peers {
                 Action::Rejoin => {
                     info!(target: log_target::ROUTING, node = %ctx.local_peer_id, "rejoining after sleep or an outage");
                     // This fails if the table is empty, in which case kad bootstraps as soon as it has a peer.
-                    keeper.rejoin_query = ctx.try_start_query(|kad| kad.bootstrap().ok());
+                    keeper.rejoin_query = ctx.kademlia_mut().start_join(JoinCause::Recovery).ok();
                 }
             }
         }

@@ -19,7 +19,7 @@ use crate::{
     command::DirectQuery,
     dht::{
         AddressScope, AgentQuirks, Circuit, Direction, Failure, Key, Multiaddr, NodeEvent, OtherRole, PeerId, Phase,
-        Rpc, RpcKind, is_kademlia, serves_other_dht,
+        Reply, Rpc, RpcKind, is_kademlia, serves_other_dht,
     },
     event::{
         CommandReply, Event, KEY_REPORT_REQUESTS, KeyReport, PING_ROUND_TRIPS, PingReport, RemoteEntry, RemoteTable,
@@ -130,7 +130,11 @@ impl Requester {
 
     /// Connects and sends a single request.
     pub(in crate::node) async fn connect_and_request(&self, kind: RpcKind, key: &Key) -> Result<Exchange, Failure> {
-        let mut client = self.connect().await?;
+        let connection = self.connect().await;
+        if let (Err(failure), Some(peer)) = (&connection, self.route.peer()) {
+            self.emit_rpc(peer, kind, key, Phase::Failed { failure: failure.clone() }, None);
+        }
+        let mut client = connection?;
         let response = self.request(&mut client, kind, key.clone()).await?;
         Ok(Exchange { response, used_open_connection: client.is_borrowed() })
     }
@@ -321,9 +325,9 @@ impl Requester {
 
     /// Sends a request, and emits one event for the request and another for its outcome.
     async fn request(&self, client: &mut Client, kind: RpcKind, key: Key) -> Result<wire::Response, Failure> {
-        self.emit_rpc(client.peer, kind, &key, Phase::Asked { after_dial: false });
+        self.emit_rpc(client.peer, kind, &key, Phase::Asked { after_dial: false }, None);
         let mut result = client.send_request(kind, key.clone()).await;
-        self.emit_rpc(client.peer, kind, &key, outcome_phase(&result));
+        self.emit_rpc(client.peer, kind, &key, outcome_phase(&result), result.as_ref().ok().and_then(returned_record));
         if let Ok(response) = &result {
             self.report_returned_peers(client, response);
         }
@@ -350,7 +354,7 @@ impl Requester {
             .send(ReturnedPeers { peers, source_scope: AddressScope::from_peer_address(&client.address) });
     }
 
-    fn emit_rpc(&self, peer: PeerId, kind: RpcKind, key: &Key, phase: Phase) {
+    fn emit_rpc(&self, peer: PeerId, kind: RpcKind, key: &Key, phase: Phase, reply: Option<Reply>) {
         let rpc = Rpc {
             direction: Direction::Out,
             kind,
@@ -359,7 +363,7 @@ impl Requester {
             key: Some(key.clone()),
             query: None,
             late: false,
-            reply: None,
+            reply,
         };
         self.emit(Event::Node(NodeEvent::Rpc(rpc)));
     }
@@ -368,6 +372,11 @@ impl Requester {
         // Sending fails only if the node has shut down.
         let _ = self.event_tx.send(event);
     }
+}
+
+fn returned_record(response: &wire::Response) -> Option<Reply> {
+    let providers = (!response.providers.is_empty()).then_some(Reply::Providers(response.providers.len()));
+    response.value.as_ref().map(|_| Reply::Value).or(providers)
 }
 
 /// Returns the result of a direct query that could not connect.

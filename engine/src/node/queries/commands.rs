@@ -12,7 +12,9 @@ use crate::{
     event::{CommandId, CommandReply, RecordName, Warning, verdict::OutcomeCode},
     format::Message,
     node::{
+        CommandSignal,
         context::{Context, Handled},
+        kademlia::JoinCause,
         message_size::{self, MAX_MESSAGE_SIZE},
         store::{Store, record_key},
     },
@@ -174,10 +176,15 @@ impl Queries {
     }
 
     pub(in crate::node) fn bootstrap(&mut self, ctx: &mut Context, command_id: CommandId) -> Handled {
-        self.start_command_query(ctx, command_id, |kad| {
-            kad.bootstrap().map_err(|_| CommandReply::no_peers("bootstrap", None).into())
-        })
-        .into()
+        let Ok(id) = ctx.kademlia_mut().start_join(JoinCause::Command) else {
+            return CommandReply::no_peers("bootstrap", None).into();
+        };
+        self.commands.on_query_created(id, command_id);
+        if ctx.kademlia().is_join_waiting(id) {
+            // A script that has paused the node must go on to its `step`.
+            ctx.signal(CommandSignal::Started { command_id });
+        }
+        Handled::Running
     }
 }
 

@@ -6,7 +6,6 @@ use super::{FollowUp, Queries};
 use crate::{
     dht::{Key, Kind, PeerId, name},
     node::{
-        SlowAfter,
         context::Context,
         kademlia::{EarlyEnd, Goal},
         peers::Peers,
@@ -34,11 +33,8 @@ impl TrialStore {
 
 impl Queries {
     /// Lets the query of a command, or a lookup of upkeep, end as soon as it has a good result.
-    ///
-    /// No query ends early with disjoint paths. They defend against liars, which can respond faster than the honest
-    /// ones.
     pub(super) fn allow_early_end(&self, ctx: &mut Context, id: kad::QueryId, kind: Kind, key: &Key, known: &[PeerId]) {
-        if ctx.config.slow_after == SlowAfter::Off || ctx.config.disjoint_paths {
+        if !ctx.config.allows_early_ends() {
             return;
         }
 

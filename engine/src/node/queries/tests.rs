@@ -65,7 +65,11 @@ impl Fixture {
     }
 
     fn finish_query(&mut self, id: kad::QueryId) {
-        let finished = FinishedQuery { end: QueryEnd { id, counts: [1, 0, 0], result: None }, timed_out: false };
+        let finished = FinishedQuery {
+            end: QueryEnd { id, counts: [1, 0, 0], result: None },
+            timed_out: false,
+            is_withdrawn: false,
+        };
         self.queries.on_query_finished(
             &mut self.ctx,
             &mut Routing::default(),

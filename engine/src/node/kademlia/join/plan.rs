@@ -2,18 +2,25 @@
 //!
 //! The node looks up its own ID. It then refreshes each bucket that is not full, from that of its k-th closest neighbor
 //! out to #0, by looking up a key in it.
+//!
+//! The first of these buckets is the *neighboring branch*. All of its nodes have room for this one, because its own side
+//! has fewer than k others. So it meets each of them, as section 2.4 of the paper demands for unbalanced trees.
 
 use std::{
-    collections::HashMap,
+    collections::{BTreeMap, HashMap},
+    mem,
     time::{Duration, Instant},
 };
 
 use fastrand::Rng;
 
-use crate::dht::{PEER_TIMEOUT, PeerId, Phase, Position};
+use crate::dht::{Distance, MAX_K, PEER_TIMEOUT, PeerId, Phase, Position};
 
 /// Finding a key in bucket n takes about 2ⁿ hashes.
 const DEEPEST_REFRESH: u16 = 15;
+
+/// A join meets at most this many nodes of the neighboring branch, as many as libp2p-kad's bootstrap asks.
+const MAX_MET_IN_BRANCH: usize = MAX_K;
 
 /// As in the paper, a bucket is refreshed at least this often.
 const MAX_REFRESH_INTERVAL: Duration = Duration::from_hours(1);
@@ -32,11 +39,30 @@ impl LastRefresh {
     }
 }
 
+/// How far a join has come with a peer that it has heard of.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Acquaintance {
+    Stranger,
+    /// A lookup has had it as its key, and no other will.
+    Sought,
+    /// It was dialed or sent a request.
+    Tried,
+}
+
 pub(super) struct JoinPlan {
+    local_peer: PeerId,
     own: Position,
     k: usize,
     /// A key in each bucket that is yet to come, starting with #0.
     keys: Vec<PeerId>,
+    /// The bucket of the k-th closest neighbor, until the join has left it.
+    branch: Option<u16>,
+    /// The peers that it has heard of until then, closest first.
+    peers: BTreeMap<Distance, (PeerId, Acquaintance)>,
+    /// The key of the running lookup, if that seeks a stranger.
+    sought: Option<Distance>,
+    /// How many lookups have asked each peer.
+    request_counts: HashMap<PeerId, u32>,
     /// When each open request of the running lookup began.
     open: HashMap<PeerId, Instant>,
     answered: u32,
@@ -45,36 +71,98 @@ pub(super) struct JoinPlan {
 }
 
 impl JoinPlan {
-    pub(super) fn new(own: Position, k: usize) -> Self {
-        Self { own, k, keys: Vec::new(), open: HashMap::new(), answered: 0, lost: 0 }
+    pub(super) fn new(local_peer: PeerId, k: usize) -> Self {
+        Self {
+            local_peer,
+            own: Position::from_peer(&local_peer),
+            k,
+            keys: Vec::new(),
+            branch: None,
+            peers: BTreeMap::new(),
+            sought: None,
+            request_counts: HashMap::new(),
+            open: HashMap::new(),
+            answered: 0,
+            lost: 0,
+        }
+    }
+
+    /// Takes the peers from the routing table that a lookup starts with.
+    pub(super) fn on_lookup_started(&mut self, known: &[PeerId]) {
+        self.discover(known);
     }
 
     /// Handles a request of the running lookup.
     pub(super) fn on_request(&mut self, peer: PeerId, phase: &Phase, now: Instant) {
         if matches!(phase, Phase::Dialing | Phase::Asked { .. }) {
-            self.open.entry(peer).or_insert(now);
+            if !self.open.contains_key(&peer) {
+                self.open.insert(peer, now);
+                *self.request_counts.entry(peer).or_default() += 1;
+            }
         } else if self.open.remove(&peer).is_some() {
-            self.answered += u32::from(matches!(phase, Phase::Answered { .. }));
-            self.lost += u32::from(matches!(phase, Phase::Failed { .. }));
+            match phase {
+                Phase::Answered { closer, .. } => {
+                    self.answered += 1;
+                    self.set_acquaintance(peer, Acquaintance::Tried);
+                    self.discover(closer);
+                }
+                Phase::Failed { .. } => self.on_lost(peer),
+                _ => {}
+            }
         }
     }
 
-    /// The requests that are open but not overdue were not needed.
-    pub(super) fn on_lookup_ended(&mut self, now: Instant) {
+    fn on_lost(&mut self, peer: PeerId) {
+        self.lost += 1;
+        self.set_acquaintance(peer, Acquaintance::Tried);
+    }
+
+    fn distance_to(&self, peer: &PeerId) -> Distance {
+        Position::from_peer(peer).distance(&self.own)
+    }
+
+    fn set_acquaintance(&mut self, peer: PeerId, acquaintance: Acquaintance) {
+        self.peers.insert(self.distance_to(&peer), (peer, acquaintance));
+    }
+
+    fn discover(&mut self, peers: &[PeerId]) {
+        for peer in peers.iter().filter(|peer| **peer != self.local_peer) {
+            let distance = self.distance_to(peer);
+            self.peers.entry(distance).or_insert((*peer, Acquaintance::Stranger));
+        }
+    }
+
+    pub(super) fn has_asked(&self, peer: &PeerId) -> bool {
+        self.request_counts.contains_key(peer)
+    }
+
+    pub(super) fn has_asked_again(&self, peer: &PeerId) -> bool {
+        self.request_counts.get(peer) > Some(&1)
+    }
+
+    /// The requests that are open but not overdue were not needed. Their peers meet this node all the same, unless
+    /// they are `unsent`.
+    pub(super) fn on_lookup_ended(&mut self, unsent: &[PeerId], now: Instant) {
         // kad's clock for a request starts a moment before this one.
         let overdue = PEER_TIMEOUT.saturating_sub(Duration::from_secs(1));
-        for (_, started_at) in self.open.drain() {
-            self.lost += u32::from(now.duration_since(started_at) >= overdue);
+        for (peer, started_at) in mem::take(&mut self.open) {
+            if now.duration_since(started_at) >= overdue {
+                self.on_lost(peer);
+            } else if !unsent.contains(&peer) {
+                self.set_acquaintance(peer, Acquaintance::Tried);
+            }
         }
+        self.sought = None;
     }
 
     /// Returns the first bucket to refresh, given the neighbors that the lookup of the own ID has found.
-    pub(super) fn first_bucket(&self, neighbors: impl Iterator<Item = Position>) -> Option<u16> {
+    pub(super) fn first_bucket(&mut self, neighbors: impl Iterator<Item = Position>) -> Option<u16> {
         let mut buckets: Vec<u16> = neighbors.map(|neighbor| neighbor.common_prefix(&self.own)).collect();
         buckets.sort_unstable_by(|first, second| second.cmp(first));
         buckets.truncate(self.k);
         let has_met_everyone = buckets.len() < self.k && self.lost == 0;
-        buckets.last().filter(|_| !has_met_everyone).map(|bucket| DEEPEST_REFRESH.min(*bucket))
+        self.branch = buckets.last().copied().filter(|_| !has_met_everyone);
+        self.branch.map(|bucket| DEEPEST_REFRESH.min(bucket))
     }
 
     /// Takes the result of [`find_keys`].
@@ -85,7 +173,32 @@ impl JoinPlan {
     /// Returns the next bucket, and a key in it.
     pub(super) fn next_bucket(&mut self) -> Option<(u16, PeerId)> {
         let key = self.keys.pop()?;
-        Some((u16::try_from(self.keys.len()).ok()?, key))
+        let bucket = u16::try_from(self.keys.len()).ok()?;
+        self.branch = self.branch.filter(|branch| DEEPEST_REFRESH.min(*branch) == bucket);
+        Some((bucket, key))
+    }
+
+    /// Returns whether the present bucket, which has `size` entries, needs no further request.
+    pub(super) fn is_bucket_done(&self, size: usize) -> bool {
+        let is_seeking = self.sought.is_some_and(|distance| self.peers[&distance].1 == Acquaintance::Sought);
+        size >= self.k && !is_seeking && self.find_stranger().is_none()
+    }
+
+    /// Returns a node of the neighboring branch that has yet to meet this one. The next lookup must be for its ID.
+    pub(super) fn take_stranger(&mut self) -> Option<PeerId> {
+        let stranger = self.find_stranger()?;
+        self.sought = Some(self.distance_to(&stranger));
+        self.set_acquaintance(stranger, Acquaintance::Sought);
+        Some(stranger)
+    }
+
+    fn find_stranger(&self) -> Option<PeerId> {
+        // The refresh of a bucket with this many slots meets enough nodes by itself.
+        let branch = self.branch.filter(|_| self.k < MAX_MET_IN_BRANCH)?;
+        let members = self.peers.iter().filter(|(distance, _)| distance.leading_zeros() == branch);
+        let mut strangers = members.clone().filter(|(_, (_, acquaintance))| *acquaintance == Acquaintance::Stranger);
+        let tried_count = members.count() - strangers.clone().count();
+        strangers.next().filter(|_| tried_count < MAX_MET_IN_BRANCH).map(|(_, (peer, _))| *peer)
     }
 
     /// Returns whether fewer than a third of the needed requests were answered.
@@ -125,7 +238,7 @@ mod tests {
 
     /// Plays a lookup. A request is answered (`a`), fails (`f`), stays silent (`s`), or is not needed (`n`).
     fn after_lookup(requests: &str) -> JoinPlan {
-        let mut plan = JoinPlan::new(own(), 3);
+        let mut plan = JoinPlan::new(peer(0), 3);
         let start = Instant::now();
         let end = start + PEER_TIMEOUT;
         for (peer, fate) in (1..).map(peer).zip(requests.chars()) {
@@ -136,7 +249,7 @@ mod tests {
                 _ => {}
             }
         }
-        plan.on_lookup_ended(end);
+        plan.on_lookup_ended(&[], end);
         plan
     }
 
@@ -151,6 +264,22 @@ mod tests {
         ] {
             let neighbors = buckets.iter().map(|bucket| own().flipped(*bucket));
             assert_eq!(after_lookup(requests).first_bucket(neighbors), expected, "{case}");
+        }
+    }
+
+    #[test]
+    fn nodes_of_the_neighboring_branch_are_sought_up_to_a_limit() {
+        let in_branch = |peer: &PeerId| Position::from_peer(peer).common_prefix(&own()) == 0;
+        let branch: Vec<PeerId> = (1..=100).map(peer).filter(in_branch).collect();
+        for (size, expected) in [(3, 3), (8, 8), (30, MAX_MET_IN_BRANCH)] {
+            let mut plan = JoinPlan::new(peer(0), 3);
+            plan.on_lookup_started(&branch[..size]);
+            assert_eq!(plan.first_bucket(branch[..3].iter().map(Position::from_peer)), Some(0));
+            assert!(!plan.is_bucket_done(3), "a full bucket is not enough");
+
+            assert_eq!(iter::from_fn(|| plan.take_stranger()).count(), expected);
+            plan.on_lookup_ended(&[], Instant::now());
+            assert!(plan.is_bucket_done(3));
         }
     }
 
@@ -171,7 +300,7 @@ mod tests {
 
     #[test]
     fn each_bucket_gets_a_key_that_lies_in_it() {
-        let mut plan = JoinPlan::new(own(), 3);
+        let mut plan = JoinPlan::new(peer(0), 3);
         plan.set_keys(find_keys(own(), 10, &mut Rng::with_seed(1)));
         let refreshes: Vec<(u16, PeerId)> = iter::from_fn(|| plan.next_bucket()).collect();
 
