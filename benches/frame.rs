@@ -18,7 +18,7 @@ use kadscope::{
         action::{Action, AppAction},
         lists::node_list::{NodeColumn, NodeList, NodesView},
     },
-    view::{self, QueriesFigure, Theme, scene::Scene},
+    view::{self, Figure, Theme, scene::Scene},
 };
 use kadscope_engine::{
     dht::{
@@ -136,8 +136,7 @@ impl Fixture {
 
     fn assert_chart(&mut self, ui: &Ui) {
         let scene = Scene::new(&self.state, &self.demo, ui, &self.theme, FRAME_TIME);
-        let result =
-            self.terminal.draw(|frame| assert_eq!(view::draw(frame, &scene).queries_figure, QueriesFigure::Chart));
+        let result = self.terminal.draw(|frame| assert_eq!(view::draw(frame, &scene).figure, Figure::Chart));
         result.expect("a test backend does not fail");
     }
 

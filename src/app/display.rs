@@ -71,8 +71,8 @@ impl DisplayState {
     }
 
     /// Returns what the Queries pane showed in the last frame.
-    pub(super) fn queries_figure(&self) -> view::QueriesFigure {
-        self.drawn.queries_figure
+    pub(super) fn figure(&self) -> view::Figure {
+        self.drawn.figure
     }
 
     /// Applies an action to what is displayed, which may freeze or unfreeze it.

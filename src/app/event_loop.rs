@@ -202,7 +202,7 @@ impl<S: Screen> App<'_, S> {
     fn watch_shown_value(&mut self) {
         if self.ui.playback().is_none_or(|playback| playback.is_live)
             && let Some(shown) = self.display.with_scene(self.ui, |scene| scene.ui.shown_record(scene.state))
-            && let Some(request) = self.watch_requests.next(shown, self.display.queries_figure(), Instant::now())
+            && let Some(request) = self.watch_requests.next(shown, self.display.figure(), Instant::now())
         {
             self.backend.watch_key(request);
         }

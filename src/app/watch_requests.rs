@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use tokio::time::Instant;
 
-use crate::{ui::ShownRecord, view::QueriesFigure};
+use crate::{ui::ShownRecord, view::Figure};
 use kadscope_engine::{command::WatchRequest, dht::WATCH_RENEWAL_INTERVAL, event::RecordKind};
 
 /// A new key costs a request to every peer, and a paste shows another with each frame.
@@ -19,14 +19,14 @@ pub(super) struct WatchRequests {
 
 impl WatchRequests {
     /// Returns the request that is due, if any.
-    pub(super) fn next(&mut self, shown: ShownRecord, figure: QueriesFigure, now: Instant) -> Option<WatchRequest> {
+    pub(super) fn next(&mut self, shown: ShownRecord, figure: Figure, now: Instant) -> Option<WatchRequest> {
         if shown.kind != RecordKind::Value {
             return None;
         }
         let key = shown.key.clone();
         let request = match &self.last {
             Some((last, at)) if *last == shown => {
-                if figure != QueriesFigure::Chart || now < *at + WATCH_RENEWAL_INTERVAL {
+                if figure != Figure::Chart || now < *at + WATCH_RENEWAL_INTERVAL {
                     return None;
                 }
                 WatchRequest::Renew(key)
@@ -50,16 +50,16 @@ mod tests {
         let key = Key::new("color");
         let began = Instant::now();
         let mut requests = WatchRequests::default();
-        let mut next = |query_at: u64, figure: QueriesFigure, seconds: u64| {
+        let mut next = |query_at: u64, figure: Figure, seconds: u64| {
             let shown = ShownRecord { kind: RecordKind::Value, key: key.clone(), since: at_secs(query_at) };
             requests.next(shown, figure, began + Duration::from_secs(seconds))
         };
 
-        assert_eq!(next(0, QueriesFigure::Lookup, 0), Some(WatchRequest::Start(key.clone())));
-        assert_eq!(next(0, QueriesFigure::Chart, 29), None);
-        assert_eq!(next(0, QueriesFigure::Lookup, 30), None);
-        assert_eq!(next(0, QueriesFigure::Chart, 31), Some(WatchRequest::Renew(key.clone())));
-        assert_eq!(next(0, QueriesFigure::Chart, 32), None);
-        assert_eq!(next(40, QueriesFigure::Chart, 40), Some(WatchRequest::Start(key.clone())));
+        assert_eq!(next(0, Figure::Lookup, 0), Some(WatchRequest::Start(key.clone())));
+        assert_eq!(next(0, Figure::Chart, 29), None);
+        assert_eq!(next(0, Figure::Lookup, 30), None);
+        assert_eq!(next(0, Figure::Chart, 31), Some(WatchRequest::Renew(key.clone())));
+        assert_eq!(next(0, Figure::Chart, 32), None);
+        assert_eq!(next(40, Figure::Chart, 40), Some(WatchRequest::Start(key.clone())));
     }
 }

@@ -37,9 +37,9 @@ impl Ui {
         is_paged
     }
 
-    /// Zooms the current pane, or ends the zoom. While the Queries pane offers its chart, that pane is zoomed.
+    /// Zooms the current pane, or ends the zoom. At the prompt, the chart is zoomed if there is one.
     pub(super) fn toggle_zoom(&mut self) {
-        if self.navigation.chart == ChartStatus::NeedsZoom && self.focus().is_at_prompt() && !self.is_zoomed() {
+        if self.is_chart_shown() && self.focus().is_at_prompt() && !self.is_zoomed() {
             self.navigation.focus_pane(Pane::Queries);
             self.navigation.focus = Focus::Prompt;
         }

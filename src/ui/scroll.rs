@@ -17,8 +17,6 @@ pub enum ScrollArea {
 pub enum ChartStatus {
     #[default]
     Absent,
-    /// The chart would fit if the Queries pane were zoomed.
-    NeedsZoom,
     Shown {
         scroll_limit: usize,
     },

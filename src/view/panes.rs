@@ -27,9 +27,7 @@ pub(super) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene, pane: Pane) {
     match pane {
         Pane::Peers => peers::draw(canvas, area, scene),
         Pane::Buckets => buckets::draw(canvas, area, scene),
-        Pane::Queries => {
-            queries::draw(canvas, area, scene, details::for_selection(scene, area.width.saturating_sub(4)));
-        }
+        Pane::Queries => queries::draw(canvas, area, scene),
         Pane::Nodes => nodes::draw(canvas, area, scene),
         Pane::Records => records::draw(canvas, area, scene),
         Pane::Requests => requests::draw(canvas, area, &scene.with_ids()),
@@ -50,30 +48,42 @@ pub(super) fn is_list_browsed(scene: &Scene) -> bool {
 /// Divides the body among the panes and the previews, with the Peers pane above the routing table.
 ///
 /// `needs_address` is true if the header has no room for this node's address, so that the Peers pane should show it.
-pub(super) fn arrange(body: Rect, window: Rect, scene: &Scene, needs_address: bool) -> PaneAreas {
+pub(super) fn arrange(body: Rect, _usual_height: u16, window: Rect, scene: &Scene, needs_address: bool) -> PaneAreas {
     let table_height = buckets::preferred_height(scene, PaneAreas::left_width(body));
     previews::make_room(PaneAreas::new(body, peers::preferred_rows(scene), table_height), scene, window, needs_address)
 }
 
-/// Draws only the panes that a caption is about.
-///
-/// If the caption is about two panes and only one fits, this draws the Queries pane while the script has a query in
+/// The panes that a caption is about.
+pub(super) struct SpotlightAreas {
+    list: Option<(Pane, Rect)>,
+    pub(super) queries: Option<Rect>,
+}
+
+/// If the caption is about two panes and only one fits, that is the Queries pane while the script has a query in
 /// progress, and the other pane otherwise.
-pub(super) fn draw_spotlight(canvas: &mut Canvas, area: Rect, scene: &Scene) {
+pub(super) fn divide_spotlight(area: Rect, scene: &Scene) -> SpotlightAreas {
+    let only_queries = SpotlightAreas { list: None, queries: Some(area) };
     let list = match scene.spotlight {
         Some(Spotlight::Peers | Spotlight::PeersAndQueries) => Pane::Peers,
         Some(Spotlight::Buckets | Spotlight::BucketsAndQueries) => Pane::Buckets,
-        _ => return draw(canvas, area, scene, Pane::Queries),
+        _ => return only_queries,
     };
     let has_queries = scene.spotlight.is_some_and(|spotlight| spotlight.includes(Pane::Queries));
     if has_queries && area.width >= MIN_SIZE_FOR_ALL_PANES.width {
         let (left, right) = split_left(area, MIN_LIST_WIDTH);
-        draw(canvas, left, scene, list);
-        draw(canvas, right, scene, Pane::Queries);
+        SpotlightAreas { list: Some((list, left)), queries: Some(right) }
     } else if has_queries && scene.ui.script().is_some_and(Script::has_query) {
-        draw(canvas, area, scene, Pane::Queries);
+        only_queries
     } else {
-        draw(canvas, area, scene, list);
+        SpotlightAreas { list: Some((list, area)), queries: None }
+    }
+}
+
+/// Draws only the panes that a caption is about.
+pub(super) fn draw_spotlight(canvas: &mut Canvas, area: Rect, scene: &Scene) {
+    let SpotlightAreas { list, queries } = divide_spotlight(area, scene);
+    for (pane, area) in list.into_iter().chain(queries.map(|area| (Pane::Queries, area))) {
+        draw(canvas, area, scene, pane);
     }
 }
 

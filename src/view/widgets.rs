@@ -6,6 +6,7 @@ pub(super) mod bits;
 pub(super) mod canvas;
 pub(super) mod columns;
 pub(super) mod detail;
+pub(super) mod figure;
 pub(super) mod frame;
 pub(super) mod layout;
 pub(super) mod line;

@@ -30,7 +30,7 @@ fn nearest_frame(canvas: &Canvas, areas: &Areas) -> Option<Rect> {
     if areas.is_console_framed {
         return Some(console);
     }
-    (body.x == console.x && frame::is_framed(canvas, body)).then_some(body)
+    (body.x == console.x && frame::is_framed(canvas.layout, body)).then_some(body)
 }
 
 /// Draws the frame, and returns the area inside.

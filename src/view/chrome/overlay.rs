@@ -14,7 +14,8 @@ use crate::{
         Scene,
         widgets::{
             areas::PaneAreas,
-            canvas::{Canvas, QueriesFigure, padded, to_u16},
+            canvas::{Canvas, padded, to_u16},
+            figure::Figure,
             frame::{self, Emphasis, Legend},
             line::{self, part},
             list::Overflow,
@@ -42,7 +43,7 @@ pub(crate) struct Overlay {
 
 impl Overlay {
     /// Places the overlay in the column beside the pane that it explains. Returns `None` if the overlay is closed.
-    pub(crate) fn beside_pane(scene: &Scene, panes: &PaneAreas, console: Rect) -> Option<Self> {
+    pub(crate) fn beside_pane(scene: &Scene, figure: Figure, panes: &PaneAreas, console: Rect) -> Option<Self> {
         let topic = scene.ui.explained_topic()?;
         let previews = panes.records.union(panes.requests);
         let left = panes.peers.union(previews);
@@ -55,7 +56,7 @@ impl Overlay {
         // In a short window, the console is in the same column, and the overlay may need its rows.
         let shares_column = console.x == column.x && console.right() <= column.right();
         let room = if shares_column { column.union(console) } else { column };
-        let mut overlay = Self::new(scene, topic, room);
+        let mut overlay = Self::new(scene, figure, topic, room);
         match topic {
             Topic::Pane(Pane::Peers) => {}
             Topic::Pane(Pane::Buckets) => {
@@ -70,15 +71,15 @@ impl Overlay {
     }
 
     /// Places the overlay at the bottom of `room`. Returns `None` if the overlay is closed.
-    pub(crate) fn at_bottom(scene: &Scene, room: Rect, max_height: u16) -> Option<Self> {
-        let mut overlay = Self::new(scene, scene.ui.explained_topic()?, Rect { height: max_height, ..room });
+    pub(crate) fn at_bottom(scene: &Scene, figure: Figure, room: Rect, max_height: u16) -> Option<Self> {
+        let mut overlay = Self::new(scene, figure, scene.ui.explained_topic()?, Rect { height: max_height, ..room });
         overlay.area.y = room.bottom() - overlay.area.height;
         Some(overlay)
     }
 
     /// Lays out as much of the explanation as fits at the top of `room`.
-    fn new(scene: &Scene, topic: Topic, room: Rect) -> Self {
-        let explanation = texts::explain(scene, topic);
+    fn new(scene: &Scene, figure: Figure, topic: Topic, room: Rect) -> Self {
+        let explanation = texts::explain(scene, figure, topic);
         let width = room.width.saturating_sub(HORIZONTAL_OVERHEAD);
         let max_lines = room.height.saturating_sub(VERTICAL_OVERHEAD).into();
         let (lines, _) = fitting_lines(scene, &explanation, &Legend::default(), width, max_lines);
@@ -95,16 +96,7 @@ impl Overlay {
         Rect { height: area.height.min(self.area.y.saturating_sub(area.y)), ..area }
     }
 
-    pub(crate) fn draw(mut self, canvas: &mut Canvas, scene: &Scene) {
-        // Whether the tree or the chart has replaced the lookup is known only after the pane has been drawn.
-        let is_about_queries = matches!(scene.ui.explained_topic(), Some(Topic::Screen | Topic::Pane(Pane::Queries)));
-        match canvas.drawn.queries_figure {
-            QueriesFigure::Tree if is_about_queries => self.explanation = texts::key_map(scene),
-            QueriesFigure::Chart if is_about_queries => self.explanation = texts::chart(),
-            QueriesFigure::Join if is_about_queries => self.explanation = texts::join(),
-            _ => {}
-        }
-
+    pub(crate) fn draw(self, canvas: &mut Canvas, scene: &Scene) {
         let mut glyphs = Legend::default();
         for (area, entry) in canvas.glyphs.drain(..) {
             if !self.background.iter().any(|dimmed| dimmed.intersects(area)) {

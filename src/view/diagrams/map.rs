@@ -27,7 +27,6 @@
 mod buckets;
 mod builder;
 mod copies;
-mod current;
 mod key;
 mod layout;
 mod leaves;
@@ -36,7 +35,6 @@ mod table;
 mod tree;
 
 pub(crate) use buckets::BucketTree;
-pub(crate) use current::CurrentMap;
 pub(crate) use key::KeyMap;
 pub(crate) use layout::{
     lanes::{Extras, Lane},

@@ -9,16 +9,14 @@ use super::svg;
 use crate::{
     ui::{Pane, lists::node_list::NodesView},
     view::{
-        Palette, Scene, Theme,
-        diagrams::{
-            lookup,
-            map::{self, CurrentMap},
-        },
+        Palette, Scene, Theme, choose_figure,
+        diagrams::{lookup, map},
         draw,
-        panes::queries::{chart::Chart, idle::LessonFigure},
+        panes::queries::chart::Chart,
         widgets::{
             ascii,
-            canvas::{Canvas, QueriesFigure, render, split_top, to_u16, visible_cells},
+            canvas::{Canvas, render, split_top, to_u16, visible_cells},
+            figure::LessonFigure,
             frame::Legend,
             layout::Layout,
             text,
@@ -54,26 +52,21 @@ pub fn capture(scene: &Scene, drawing: ScreenFormat, width: u16, height: u16) ->
 
 /// Renders the diagram that a screen of this size shows.
 fn render_figure(scene: &Scene, width: u16, height: u16) -> Buffer {
-    let Scene { state, ui, .. } = *scene;
-    let mut shown = QueriesFigure::default();
-    render(width, height, |frame| shown = draw(frame, scene).queries_figure);
-    let outdated_query = ui.followed_query(state).filter(|_| shown == QueriesFigure::Tree);
+    let ui = scene.ui;
+    let shows_chart = choose_figure(scene, Size::new(width, height)).is_chart();
     let shows_map = ui.top_page().is_none() && ui.pane() == Pane::Nodes && ui.nodes_view() == NodesView::Map;
 
     let mut buffer = render_cropped(Size::new(width, FIGURE_HEIGHT), |canvas, area| {
         let (figure, legend_line) = split_top(area, area.height - 1);
         let (compact_area, _) = split_top(figure, MAP_HEIGHT);
-        let shows_chart = matches!(shown, QueriesFigure::Chart | QueriesFigure::Join);
         let with_chart = if shows_chart { Chart::below_caption(scene, figure.as_size()) } else { None };
         let scene = with_chart.as_ref().unwrap_or(scene);
         let legend = if shows_map && map::fits(compact_area) {
             map::draw_network(canvas, compact_area, scene)
-        } else if let Some(lesson_figure) = LessonFigure::new(scene, compact_area) {
+        } else if let Some(lesson_figure) = LessonFigure::choose(scene, compact_area.as_size()) {
             lesson_figure.draw(canvas, compact_area, scene)
-        } else if shows_chart && let Some(chart) = Chart::new(canvas, figure, scene) {
+        } else if shows_chart && let Some(chart) = Chart::new(scene, figure.as_size()) {
             chart.draw(canvas, figure)
-        } else if let Some(tree) = outdated_query.and_then(|query| CurrentMap::fit(scene, query, compact_area)) {
-            tree.draw(canvas, compact_area, scene)
         } else {
             draw_lookup_or_map(canvas, figure, scene)
         };

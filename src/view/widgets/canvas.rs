@@ -10,7 +10,7 @@ use ratatui::{
     widgets::{Paragraph, Widget},
 };
 
-use super::layout::Layout;
+use super::{figure::Figure, layout::Layout};
 use crate::{
     ui::{ChartStatus, ClickTarget, ScrollOffsets},
     view::Theme,
@@ -29,20 +29,8 @@ pub struct FrameInfo {
     pub is_animated: bool,
     /// Whether the window is so small that the panes are tabs.
     pub has_tabs: bool,
-    pub queries_figure: QueriesFigure,
+    pub figure: Figure,
     pub chart: ChartStatus,
-}
-
-/// What stands for the followed query in the Queries pane.
-#[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
-pub enum QueriesFigure {
-    #[default]
-    Lookup,
-    /// The tree of its key, because the lookup is outdated.
-    Tree,
-    Chart,
-    /// The chart of a join.
-    Join,
 }
 
 impl FrameInfo {

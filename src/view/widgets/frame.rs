@@ -11,6 +11,7 @@ use ratatui::{
 
 use super::{
     canvas::{Canvas, LegendEntry, padded, to_u16},
+    layout::Layout,
     line::{self, Part, part},
     list::{self, Overflow, RowWindow},
     text,
@@ -181,7 +182,7 @@ pub(crate) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene, pane: Pane, m
     {
         let view = View::Pane(pane);
         name.spans.insert(0, Span::styled(format!("F{} ", view.function_key()), scene.theme.strong_accent));
-        if is_framed(canvas, area) {
+        if is_framed(canvas.layout, area) {
             let name_area = Rect { x: area.x + 2, width: to_u16(name.width()), height: 1, ..area };
             canvas.add_click_target(name_area.intersection(area), ClickTarget::View(view));
         }
@@ -214,14 +215,19 @@ impl From<bool> for Emphasis {
     }
 }
 
-pub(crate) fn is_framed(canvas: &Canvas, area: Rect) -> bool {
-    let min_height = if canvas.layout.frames_everything() { 2 } else { MIN_FRAMED_HEIGHT };
+pub(crate) fn is_framed(layout: Layout, area: Rect) -> bool {
+    let min_height = if layout.frames_everything() { 2 } else { MIN_FRAMED_HEIGHT };
     area.height >= min_height
+}
+
+/// Returns what the frame of a pane leaves of its `area`.
+pub(crate) fn inside(layout: Layout, area: Rect) -> Rect {
+    if is_framed(layout, area) { Block::bordered().inner(area) } else { area }
 }
 
 /// Draws a frame with a title, unless the window is too small for one, and returns the area inside.
 pub(crate) fn draw_frame(canvas: &mut Canvas, area: Rect, scene: &Scene, emphasis: Emphasis, title: Vec<Part>) -> Rect {
-    if !is_framed(canvas, area) {
+    if !is_framed(canvas.layout, area) {
         return area;
     }
     let theme = scene.theme;
@@ -272,7 +278,7 @@ pub(crate) fn draw_legend(canvas: &mut Canvas, area: Rect, scene: &Scene, legend
 
 /// Like [`draw_legend`], but does not add the entries to the `?` overlay. This suits counts and other statistics.
 pub(crate) fn draw_statistics(canvas: &mut Canvas, area: Rect, scene: &Scene, legend: &Legend, overflow: Overflow) {
-    if !is_framed(canvas, area) || area.width < 20 {
+    if !is_framed(canvas.layout, area) || area.width < 20 {
         return;
     }
     let border = padded(area);

@@ -1,8 +1,9 @@
-//! The size classes of the window and the arrangements of the screen. `view.rs` chooses a `Layout` on every redraw, and
+//! The size classes of the window and the arrangements of the screen. `view::plan` chooses a `Layout` on every redraw, and
 //! the panes consult it to adapt what they draw.
 
 use ratatui::layout::{Rect, Size};
 
+use super::figure::Figure;
 use crate::{ui::Pane, view::Scene};
 
 /// The smallest window that shows all panes at once.
@@ -41,7 +42,6 @@ pub(crate) enum Arrangement {
     TooSmall,
     Presentation,
     Picture,
-    BareChart,
     Stacked,
     FullWidth,
     CaptionColumn,
@@ -55,12 +55,21 @@ pub(crate) struct Layout {
     pub(crate) class: WindowClass,
     /// The pane that a caption is about, if the window has no room for others beside it.
     pub(crate) picture: Option<Pane>,
+    pub(crate) figure: Figure,
+    /// The size of the figure unless a long result takes rows from it.
+    pub(crate) figure_size: Size,
 }
 
 impl Layout {
     /// Returns the layout for content that is drawn on its own rather than on the screen, such as an exported diagram.
     pub(crate) fn for_figure(area: Rect) -> Self {
-        Self { arrangement: Arrangement::Presentation, class: WindowClass::new(area), picture: None }
+        Self {
+            arrangement: Arrangement::Presentation,
+            class: WindowClass::new(area),
+            picture: None,
+            figure: Figure::Absent,
+            figure_size: area.as_size(),
+        }
     }
 
     pub(crate) fn has_columns(self) -> bool {

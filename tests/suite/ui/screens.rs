@@ -3,6 +3,7 @@
 mod colors;
 mod consistency;
 mod diagrams;
+mod figures;
 mod habits;
 mod mouse;
 mod overview;
@@ -46,7 +47,7 @@ pub(super) use ratatui::{
 use diagrams::{chart, ids, lookups, maps, networks, simulation};
 use overview::{incoming, main_screen, names, panes, small_network};
 use pages::{crawl, details, records};
-pub(super) use panes::{busy, demo_network, lan, lonely};
+pub(super) use panes::{busy, demo_network, lonely};
 pub(super) use world::{
     ASKED, Frame, World, answered, assert_hides, assert_shows, id, line_with, multiaddr, timestamp,
 };

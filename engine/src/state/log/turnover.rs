@@ -58,11 +58,6 @@ impl Log {
         })
     }
 
-    /// Returns the turnover after `time`, newest first.
-    pub fn turnover_since(&self, time: Timestamp) -> impl Iterator<Item = &Turnover> + Clone {
-        self.turnover().take_while(move |turnover| turnover.at > time)
-    }
-
     /// Logs that a peer has come or gone, unless it only seems so because observing has just begun.
     pub(in crate::state) fn on_turnover(&mut self, peer: PeerId, kind: TurnoverKind, now: Timestamp) {
         // A snapshot repeats earlier losses and returns.

@@ -4,16 +4,17 @@ use kadscope_engine::{
     event::RecordKind,
     state::{Query, queries::lookup::PeerStage},
 };
-use ratatui::layout::Rect;
 
 use crate::{
     ui::{LookupView, Page, Pane, Topic, lists::node_list::NodesView},
-    view::{Scene, panes::queries::idle::LessonFigure, widgets::page_writer::Answer},
+    view::{
+        Scene,
+        widgets::{
+            figure::{Figure, LessonFigure},
+            page_writer::Answer,
+        },
+    },
 };
-
-/// An area large enough for every figure. It is used to find out which figure a script requests, regardless of the
-/// window size.
-const ANY_AREA: Rect = Rect::new(0, 0, 80, 24);
 
 pub(super) struct Explanation {
     pub(super) title: &'static str,
@@ -24,26 +25,12 @@ pub(super) struct Explanation {
     pub(super) keys: &'static [(&'static str, &'static str)],
 }
 
-pub(super) fn explain(scene: &Scene, topic: Topic) -> Explanation {
+/// `figure` is that of the Queries pane.
+pub(super) fn explain(scene: &Scene, figure: Figure, topic: Topic) -> Explanation {
     let Scene { state, ui, .. } = *scene;
-    let query = match ui.top_page() {
-        Some(Page::Query(id)) => state.queries.get(*id),
-        _ => ui.followed_query(state),
-    };
-    let figure = if ui.top_page().is_none() { LessonFigure::new(scene, ANY_AREA) } else { None };
     match topic {
-        Topic::Screen if ui.pane().is_full_screen() || ui.is_zoomed() => explain(scene, Topic::Pane(ui.pane())),
-        Topic::Screen | Topic::Lookup | Topic::Pane(Pane::Queries) => match (figure, query, ui.lookup_view()) {
-            (_, Some(_), LookupView::QueryTable) if ui.top_page().is_none() => query_table(),
-            (Some(LessonFigure::Keyspace(_) | LessonFigure::Copies(_)), ..) => key_map(scene),
-            (Some(LessonFigure::Xor | LessonFigure::Bucket(_)), ..) => routing_table(),
-            (Some(LessonFigure::Countdown(_)), ..) => countdown(),
-            (Some(LessonFigure::Hops(_)), ..) => hops(),
-            (None, None, _) if state.buckets.entry_count() == 0 => Explanation { keys: &[], ..query_table() },
-            (Some(LessonFigure::Map), ..) | (None, None, _) => bucket_map(scene),
-            (None, Some(_), LookupView::Timeline) => timeline(),
-            (None, Some(query), _) => lookup(query),
-        },
+        Topic::Screen if ui.pane().is_full_screen() || ui.is_zoomed() => explain(scene, figure, Topic::Pane(ui.pane())),
+        Topic::Screen | Topic::Lookup | Topic::Pane(Pane::Queries) => explain_figure(scene, figure),
         Topic::Pane(Pane::Peers) => peers(),
         Topic::Pane(Pane::Buckets) if ui.is_zoomed() && ui.open_bucket().is_none() => bucket_map(scene),
         Topic::Pane(Pane::Buckets) => routing_table(),
@@ -59,6 +46,28 @@ pub(super) fn explain(scene: &Scene, topic: Topic) -> Explanation {
         Topic::Pane(Pane::Requests) => requests(scene),
         Topic::Table => remote_table(),
         Topic::Copies => copies(),
+    }
+}
+
+fn explain_figure(scene: &Scene, figure: Figure) -> Explanation {
+    let Scene { state, ui, .. } = *scene;
+    let query = match ui.top_page() {
+        Some(Page::Query(id)) => state.queries.get(*id),
+        _ => ui.followed_query(state),
+    };
+    match (figure, query) {
+        (Figure::Chart, _) => chart(),
+        (Figure::Join, _) => join(),
+        (Figure::Table, _) => query_table(),
+        (Figure::Lesson(LessonFigure::Keyspace | LessonFigure::Copies), _) => key_map(scene),
+        (Figure::Lesson(LessonFigure::Xor | LessonFigure::Bucket(_)), _) => routing_table(),
+        (Figure::Lesson(LessonFigure::Countdown), _) => countdown(),
+        (Figure::Lesson(LessonFigure::Hops), _) => hops(),
+        (_, None) if state.buckets.entry_count() == 0 => Explanation { keys: &[], ..query_table() },
+        (Figure::Lesson(LessonFigure::Map), _) | (_, None) => bucket_map(scene),
+        // The page of a query has its lookup too.
+        (_, Some(_)) if ui.lookup_view() == LookupView::Timeline => timeline(),
+        (_, Some(query)) => lookup(query),
     }
 }
 
@@ -83,7 +92,7 @@ fn lookup(query: &Query) -> Explanation {
     }
 }
 
-pub(super) fn join() -> Explanation {
+fn join() -> Explanation {
     Explanation {
         title: "Reading a join",
         answer: Answer::new(
@@ -98,7 +107,7 @@ pub(super) fn join() -> Explanation {
     }
 }
 
-pub(super) fn chart() -> Explanation {
+fn chart() -> Explanation {
     Explanation {
         title: "Reading the chart",
         answer: Answer::new(
@@ -197,7 +206,7 @@ fn routing_table() -> Explanation {
     }
 }
 
-pub(super) fn key_map(scene: &Scene) -> Explanation {
+fn key_map(scene: &Scene) -> Explanation {
     Explanation {
         title: "Reading the tree of a key",
         answer: Answer::new(

@@ -1,6 +1,5 @@
 //! Where the copies of a record are, where they ought to be, and who provides its key.
 
-mod newcomers;
 mod wording;
 
 use std::collections::BTreeMap;

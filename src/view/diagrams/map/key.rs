@@ -44,10 +44,6 @@ enum Role {
     /// The map shows where a lookup would start.
     Preview,
     BelowLookup,
-    /// The map replaces an outdated lookup. Its sentence names at most `max_named` peers, and counts a larger group.
-    InPlaceOfLookup {
-        max_named: usize,
-    },
     /// The map is the top of the chart, whose arrows show the requests. It ignores a crawl.
     AboveChart,
     /// The map is part of the tour. It has a line for each hop of the tour's `put`, instead of the route.
@@ -58,10 +54,6 @@ enum Role {
 impl<'a> KeyMap<'a> {
     pub(crate) fn for_query(scene: &'a Scene<'a>, query: &'a Query) -> Self {
         Self { scene, target: scene.ui.target_of(query, scene.state), query: Some(query), role: Role::BelowLookup }
-    }
-
-    pub(super) fn in_place_of_lookup(scene: &'a Scene<'a>, query: &'a Query, max_named: usize) -> Self {
-        Self { role: Role::InPlaceOfLookup { max_named }, ..Self::for_query(scene, query) }
     }
 
     pub(super) fn above_chart(scene: &'a Scene<'a>, target: SortTarget, query: Option<&'a Query>) -> Self {
@@ -155,7 +147,7 @@ impl<'a> KeyMap<'a> {
         match self.role {
             Role::Preview => self.scene.ui.is_in_tour(),
             Role::Tour => self.query.is_some(),
-            Role::BelowLookup | Role::InPlaceOfLookup { .. } | Role::AboveChart | Role::Standalone => false,
+            Role::BelowLookup | Role::AboveChart | Role::Standalone => false,
         }
     }
 
@@ -253,15 +245,10 @@ impl<'a> KeyMap<'a> {
     /// Returns the text above the tree, if any is needed. A map below a lookup needs it only if the copies have changed
     /// since the query ended, which makes the lookup's narration out of date.
     fn answer(&self, copies: &Copies, closer_faults: &[Mark]) -> Option<Answer> {
-        if let Role::InPlaceOfLookup { max_named } = self.role
-            && let Some(headline) = copies.describe_reached_newcomers(&self.format_key(), max_named)
-        {
-            return Some(Answer::new(headline, ""));
-        }
         let is_needed = match self.role {
             Role::Preview => false,
             Role::BelowLookup => self.query.is_some_and(|query| copies.have_changed_since(query)),
-            Role::Tour | Role::InPlaceOfLookup { .. } | Role::AboveChart | Role::Standalone => true,
+            Role::Tour | Role::AboveChart | Role::Standalone => true,
         };
         is_needed.then(|| match self.target.peer {
             Some(_) => Answer::new(format!("The network around the peer {}.", self.format_key()), ""),

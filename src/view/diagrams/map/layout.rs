@@ -28,7 +28,7 @@ use super::{
 use crate::view::{Theme, widgets::frame::Legend};
 use columns::Shape;
 pub(super) use drawing::Drawing;
-use grid::{Grid, LeafRow};
+use grid::Grid;
 use scale::Scale;
 
 /// The smallest area in which a map is drawn. It has room for two piles and the center.
@@ -40,29 +40,6 @@ pub(super) struct Room {
     /// The height that remains when captions and results are long. The columns are chosen for this height, so that they
     /// do not move as those texts change.
     pub(super) least_height: u16,
-}
-
-/// How well an area identifies the nodes of a tree, from worst to best.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
-pub(super) enum Legibility {
-    Piles,
-    /// Every node is a leaf, but there is no row for the names that they claim.
-    Ids,
-    Names,
-}
-
-pub(super) fn legibility(tree: &Tree, size: Size, theme: &Theme) -> Legibility {
-    if size.width < MIN_SIZE.width || size.height < MIN_SIZE.height {
-        return Legibility::Piles;
-    }
-    let grid = Grid::new(tree, Room { size, least_height: size.height }, theme);
-    if grid.piles().next().is_some() {
-        Legibility::Piles
-    } else if tree.has_claims() && !grid.leaf_rows.contains(&LeafRow::Claim) {
-        Legibility::Ids
-    } else {
-        Legibility::Names
-    }
 }
 
 /// Lays out a tree as positioned pieces of text. The result is empty if the room is smaller than [`MIN_SIZE`].

@@ -44,8 +44,6 @@ pub(super) struct Tree {
     pub(super) is_below_lookup: bool,
     /// Whether the heading is on a divider above the map.
     pub(super) has_divider: bool,
-    /// Whether to give every node a leaf in as few rows as possible. Only a bracket that is drawn then gets a row.
-    pub(super) is_compact: bool,
     /// Whether to omit the sentence below the tree that describes the route.
     pub(super) hides_route: bool,
     /// The requests to draw below the tree in place of the route, one line per hop. Rows are reserved even for an empty
@@ -130,7 +128,6 @@ impl Tree {
             own_copy: None,
             is_below_lookup: false,
             has_divider: false,
-            is_compact: false,
             hides_route: false,
             requests: None,
             is_preview: false,
@@ -193,23 +190,6 @@ impl Tree {
         for (cpl, level) in (0..).zip(&mut self.levels) {
             level.count = self.nodes.keys().filter(|distance| distance.leading_zeros() == cpl).count();
         }
-    }
-
-    #[must_use]
-    pub(super) fn without_gone_nodes(&self) -> Self {
-        let mut tree = self.clone();
-        for (distance, _) in self.nodes.iter().filter(|(_, node)| node.mark.is_gone()) {
-            tree.remove(distance);
-        }
-        tree
-    }
-
-    pub(super) fn has_claims(&self) -> bool {
-        self.nodes.values().any(|node| node.name.claim.is_some())
-    }
-
-    pub(super) fn has_bracket_row(&self) -> bool {
-        !self.is_compact || self.bracket.is_some()
     }
 
     /// Returns the mark to draw for a node. If this node holds or provides the record, the mark for that replaces `@`,

@@ -2,10 +2,7 @@
 
 use std::fmt::Write as _;
 
-use ratatui::{
-    buffer::Buffer,
-    layout::{Rect, Size},
-};
+use ratatui::{buffer::Buffer, layout::Size};
 
 use crate::{
     ui::{Pane, Spotlight},
@@ -13,11 +10,8 @@ use crate::{
         Scene, draw_page_or_pane,
         export::{capture, svg},
         is_body_covered,
-        panes::{
-            self,
-            queries::{chart::Chart, idle::LessonFigure},
-        },
-        widgets::frame::Legend,
+        panes::{self, queries::chart::Chart},
+        widgets::{figure::LessonFigure, frame::Legend},
     },
 };
 use kadscope_engine::event::Caption;
@@ -118,12 +112,12 @@ fn draw_lesson_figure(scene: &Scene, columns: u16) -> Option<Drawing> {
     let chart_size = Size::new(columns, CHART_HEIGHT);
     if let Some(scene) = Chart::below_caption(scene, chart_size) {
         let buffer = capture::render_cropped(chart_size, |canvas, area| {
-            legend = Chart::new(canvas, area, &scene).map_or_default(|chart| chart.draw(canvas, area));
+            legend = Chart::new(&scene, chart_size).map_or_default(|chart| chart.draw(canvas, area));
         });
         return Some(Drawing { buffer, legend });
     }
 
-    let figure = LessonFigure::new(scene, Rect::new(0, 0, columns, LESSON_FIGURE_HEIGHT))?;
+    let figure = LessonFigure::choose(scene, Size::new(columns, LESSON_FIGURE_HEIGHT))?;
     let size = Size::new(columns, if figure.is_text() { PAGE_HEIGHT } else { LESSON_FIGURE_HEIGHT });
     let buffer = capture::render_cropped(size, |canvas, area| legend = figure.draw(canvas, area, scene));
     Some(Drawing { buffer, legend })

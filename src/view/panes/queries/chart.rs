@@ -29,17 +29,17 @@ use std::collections::HashSet;
 use ratatui::layout::{Rect, Size};
 
 use self::{groups::Narrator, join::JoinChart, room::Room};
-use super::is_browsed;
+use super::figure::needs_lookup;
 use crate::{
     script::variables::RecordTarget,
-    ui::{ChartStatus, LookupView, Script, Spotlight, lists::node_list::SortTarget},
+    ui::{ChartStatus, Script, Spotlight, lists::node_list::SortTarget},
     view::{
         Scene,
         diagrams::map::Leaves,
         widgets::{
-            canvas::{Canvas, QueriesFigure, split_top, to_u16},
+            canvas::{Canvas, split_top, to_u16},
+            figure::Figure,
             frame::Legend,
-            layout::Arrangement,
         },
     },
 };
@@ -48,9 +48,9 @@ use kadscope_engine::{
     state::{Query, demo::LifecycleState},
 };
 
-pub(crate) struct Chart<'a>(Figure<'a>);
+pub(crate) struct Chart<'a>(Subject<'a>);
 
-enum Figure<'a> {
+enum Subject<'a> {
     Log(LogChart<'a>),
     Join(JoinChart<'a>),
 }
@@ -66,11 +66,6 @@ struct LogChart<'a> {
 }
 
 impl<'a> Chart<'a> {
-    /// Returns `None` unless something has happened, nobody has asked for another figure, and the chart fits.
-    pub(crate) fn new(canvas: &Canvas, area: Rect, scene: &'a Scene<'a>) -> Option<Self> {
-        Self::with_size(scene.chart_size.unwrap_or_else(|| room::usual_size(canvas, area)), scene)
-    }
-
     /// Returns the scene with the chart below its caption, if that asks for one and `size` has room for it.
     pub(crate) fn below_caption(scene: &Scene<'a>, size: Size) -> Option<Scene<'a>> {
         // The rows would give away the answer to a quiz.
@@ -78,15 +73,14 @@ impl<'a> Chart<'a> {
             return None;
         }
         let scene = Scene { chart_size: Some(size), spotlight: Some(Spotlight::Queries), ..*scene };
-        Chart::with_size(size, &scene).is_some().then_some(scene)
+        (!needs_lookup(&scene) && Chart::new(&scene, size).is_some()).then_some(scene)
     }
 
-    fn with_size(size: Size, scene: &'a Scene<'a>) -> Option<Self> {
-        if needs_lookup(scene) {
-            return None;
-        }
+    /// Returns `None` unless something has happened, and the chart fits.
+    pub(crate) fn new(scene: &'a Scene<'a>, size: Size) -> Option<Self> {
+        let size = scene.chart_size.unwrap_or(size);
         let (query, target) = subject(scene);
-        let join = query.and_then(|query| JoinChart::new(scene, query, size)).map(Figure::Join);
+        let join = query.and_then(|query| JoinChart::new(scene, query, size)).map(Subject::Join);
 
         // The chart of a join has no rows for what has happened to records since.
         let end = query.and_then(|query| query.finished);
@@ -104,28 +98,21 @@ impl<'a> Chart<'a> {
             }
             (target, _) => (query, target),
         };
-        LogChart::new(scene, query, target, size).map(Figure::Log).or(join).map(Self)
+        LogChart::new(scene, query, target, size).map(Subject::Log).or(join).map(Self)
     }
 
-    /// Returns whether the chart would be drawn if the Queries pane were zoomed.
-    pub(super) fn fits_if_zoomed(canvas: &Canvas, scene: &Scene) -> bool {
-        let is_shared = canvas.layout.arrangement == Arrangement::Stacked && !scene.ui.is_zoomed();
-        let size = largest_size(canvas.frame.area(), scene);
-        is_shared && scene.ui.focus().is_at_prompt() && Chart::with_size(size, scene).is_some()
-    }
-
-    /// Returns whether the chart fits into the window only without the header, the footer and the frames.
-    pub(crate) fn needs_whole_window(window: Rect, scene: &Scene) -> bool {
-        Chart::with_size(room::zoomed_size(window), scene).is_none()
-            && Chart::with_size(largest_size(window, scene), scene).is_some()
+    pub(super) fn figure(&self) -> Figure {
+        match self.0 {
+            Subject::Log(_) => Figure::Chart,
+            Subject::Join(_) => Figure::Join,
+        }
     }
 
     /// Draws the chart, and returns its legend.
     pub(crate) fn draw(self, canvas: &mut Canvas, area: Rect) -> Legend {
         match self.0 {
-            Figure::Log(chart) => chart.draw(canvas, area),
-            Figure::Join(chart) => {
-                canvas.drawn.queries_figure = QueriesFigure::Join;
+            Subject::Log(chart) => chart.draw(canvas, area),
+            Subject::Join(chart) => {
                 canvas.drawn.chart = ChartStatus::Shown { scroll_limit: 0 };
                 chart.draw(canvas, area)
             }
@@ -175,24 +162,11 @@ impl<'a> LogChart<'a> {
         let centered = Rect { x: rest.x + (rest.width - width) / 2, width, ..rest };
         let (top, bottom) = split_top(centered, to_u16(leaves.height(extras)));
         let scroll_limit = rows::draw(canvas, bottom, &self.narrator(&leaves));
-        canvas.drawn.queries_figure = QueriesFigure::Chart;
         canvas.drawn.chart = ChartStatus::Shown { scroll_limit };
 
         let legend = leaves.draw(canvas, top, extras);
         if leaves.has_piles() { rows::legend(scene).drawn_in(canvas, bottom).merged(legend) } else { legend }
     }
-}
-
-/// Returns the size that zooming can give the chart. A recording keeps its header, which has the timeline.
-fn largest_size(window: Rect, scene: &Scene) -> Size {
-    if scene.ui.playback().is_some() { room::zoomed_size(window) } else { room::bare_size(window) }
-}
-
-/// Returns whether the user or a script has asked for another figure.
-pub(super) fn needs_lookup(scene: &Scene) -> bool {
-    let ui = scene.ui;
-    let has_other_figure = scene.hides.idle_hint && scene.chart_size.is_none();
-    is_browsed(scene) || ui.lookup_view() != LookupView::Diagram || ui.guess().is_some() || has_other_figure
 }
 
 /// Returns the query that the headline is about, and the key of the tree. The tour and the lessons keep their own key.

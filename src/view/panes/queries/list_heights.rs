@@ -51,17 +51,6 @@ impl ListHeights {
         heights
     }
 
-    /// Divides a fixed number of rows between the two lists.
-    pub(super) fn with_total(scene: &Scene, area: Rect, followed: &Query, total: u16) -> Self {
-        let query_count = to_u16(rows::count(scene));
-        let queries = essential_queries(scene, Some(followed)).min(total);
-        let mut heights =
-            Self { queries, incoming: 0, hidden_incoming: incoming::count(scene, area), has_room_for_divider: true };
-        heights.show_incoming((total - queries).min(1));
-        heights.share(total - queries - heights.incoming, query_count);
-        heights
-    }
-
     /// Returns the lines of both lists and the divider.
     pub(super) fn total(&self) -> u16 {
         self.queries + self.incoming + DIVIDER_HEIGHT

@@ -2,9 +2,9 @@
 
 use std::collections::HashSet;
 
-use super::{is_browsed, shows_table};
+use super::is_browsed;
 use crate::{
-    ui::{Pane, Row, RowAnchor},
+    ui::{LookupView, Pane, Row, RowAnchor},
     view::{
         Scene,
         widgets::{
@@ -136,7 +136,7 @@ pub(super) fn count(scene: &Scene) -> usize {
 /// Removes the routine queries that have succeeded, unless the user is looking through the queries.
 /// Earlier failures for the same key are removed too, or they would look current. `queries` are newest first.
 pub(super) fn without_successful_upkeep<'a>(scene: &Scene, mut queries: Vec<&'a Query>) -> Vec<&'a Query> {
-    if !runs_upkeep(&scene.state.session) || is_browsed(scene) || shows_table(scene) {
+    if !runs_upkeep(&scene.state.session) || is_browsed(scene) || scene.ui.lookup_view() == LookupView::QueryTable {
         return queries;
     }
     let mut done = HashSet::new();

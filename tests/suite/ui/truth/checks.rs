@@ -5,7 +5,7 @@
 
 use std::{fmt::Debug, path::Path};
 
-use kadscope::view::QueriesFigure;
+use kadscope::view::Figure;
 use kadscope::{
     report::{self, SessionView},
     ui::RowAnchor,
@@ -278,8 +278,7 @@ fn assert_filters_find_rows(world: &World) {
         for (area, target) in &frame.drawn.click_targets {
             let ClickTarget::Row(owner, row, _) = target else { continue };
             // A title in the chart opens a row of another pane.
-            let is_title =
-                frame.drawn.queries_figure == QueriesFigure::Chart && frame.pane_area(Pane::Queries).intersects(*area);
+            let is_title = frame.drawn.figure == Figure::Chart && frame.pane_area(Pane::Queries).intersects(*area);
             if *owner != pane || is_title || !all.contains(row) {
                 continue;
             }

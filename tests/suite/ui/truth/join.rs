@@ -1,6 +1,6 @@
 //! The chart of a join.
 
-use kadscope::view::QueriesFigure;
+use kadscope::view::Figure;
 
 use super::{
     super::screens::*,
@@ -9,7 +9,7 @@ use super::{
 
 fn chart(network: &Network, (width, height): Size) -> String {
     let frame = network.members["demo"].live().draw(width, height, &Theme::color());
-    assert_eq!(frame.drawn.queries_figure, QueriesFigure::Join, "{}", frame.text());
+    assert_eq!(frame.drawn.figure, Figure::Join, "{}", frame.text());
     assert_hides(&frame.text(), "◆");
     frame.pane_text(Pane::Queries)
 }

@@ -1,6 +1,6 @@
 //! Reads the chart of a node that watches its key: each leaf must say what that node's store has.
 
-use kadscope::view::QueriesFigure;
+use kadscope::view::Figure;
 use kadscope_engine::dht::Digest;
 
 use super::{
@@ -38,7 +38,7 @@ pub(super) fn compare(live: &World, replay: &World, truth: &Truth) -> Comparison
     }
 
     // The bar of a replay takes a row, so its state is drawn on the live screen.
-    checks::compare("the replay's figure", &draw(replay).drawn.queries_figure, &QueriesFigure::Chart)?;
+    checks::compare("the replay's figure", &draw(replay).drawn.figure, &Figure::Chart)?;
     let replayed = draw(&World { state: replay.state.clone(), ..live.clone() }).pane_text(Pane::Queries);
     checks::compare("the replay's chart", &replayed, &chart)
 }

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use kadscope::view::QueriesFigure;
+use kadscope::view::Figure;
 use kadscope_engine::{
     event::{CopyCause, CopyEffect, RecordKind},
     state::{
@@ -249,7 +249,7 @@ async fn caption_gets_the_chart_where_it_fits_below_the_longest_one() {
     let story = Story::begin(Setup::DemoWithIds, "put 8 hello").await;
     let slide = ["# Look.", "#! show chart", "#! show xor", "#! slide"];
     let has_chart = |lines: &[&str], (width, height): Size| {
-        story.world().at_prompt().with_script(lines).drawn(width, height).queries_figure == QueriesFigure::Chart
+        story.world().at_prompt().with_script(lines).drawn(width, height).figure == Figure::Chart
     };
     assert!(has_chart(&slide, (120, 30)));
     assert_shows(&story.world().at_prompt().with_script(&slide).screen(120, 30), "1011");

@@ -1,6 +1,6 @@
 //! Compares the log, which the chart draws, with what the nodes' stores have held.
 
-use kadscope::view::QueriesFigure;
+use kadscope::view::Figure;
 use kadscope_engine::{
     dht::{Digest, Direction},
     event::StoreOutcome,
@@ -210,7 +210,7 @@ fn received_values(world: &World) -> Vec<(String, StoreOutcome)> {
 fn chart(world: &World) -> String {
     let frame = world.draw(200, 55, &Theme::color());
     let pane = frame.pane_text(Pane::Queries);
-    assert_eq!(frame.drawn.queries_figure, QueriesFigure::Chart, "{pane}");
+    assert_eq!(frame.drawn.figure, Figure::Chart, "{pane}");
     pane
 }
 

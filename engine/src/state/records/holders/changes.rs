@@ -6,7 +6,7 @@ use super::{Holders, Holding, Oracle, Provision, Subject, sightings::RecordLog};
 use crate::{
     dht::{Key, PeerId, Timestamp},
     event::RecordKind,
-    state::{Query, State, log::TurnoverKind},
+    state::{Query, State},
 };
 
 /// The changes that a query's result cannot know of. [`Holders`] tells what has become of each peer's copy.
@@ -74,20 +74,6 @@ impl State {
                 has_news && (holders.own.is_some() || holders.peers_with(Holding::Copy).next().is_some());
         }
         changes
-    }
-
-    /// Returns the peers that joined after a query had stored its record and have since received it, oldest first.
-    pub fn reached_newcomers(&self, query: &Query, holders: &Holders) -> Vec<PeerId> {
-        let arrivals = self.log.turnover_since(query.started).filter(|entry| entry.kind == TurnoverKind::Joined);
-        let mut newcomers = Vec::new();
-        for peer in arrivals.map(|entry| entry.peer) {
-            let was_reached = matches!(holders.get(&peer), Holding::Copy | Holding::Sent);
-            if was_reached && !query.is_stored_on(&peer) && !newcomers.contains(&peer) {
-                newcomers.push(peer);
-            }
-        }
-        newcomers.reverse();
-        newcomers
     }
 
     /// Returns the providers that a query has found or announced.

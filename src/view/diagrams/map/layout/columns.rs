@@ -239,10 +239,6 @@ pub(super) fn choose(tree: &Tree, width: usize, height: usize) -> Vec<Column> {
         return empty_columns(tree, width, height);
     }
     let mut plan = Plan { tree, parts: smallest_parts(tree), cuts: BTreeSet::new(), shows_gaps: false, width, height };
-    if tree.is_compact && plan.try_cuts(1..plan.parts.len(), 0) {
-        return plan.columns();
-    }
-
     let parts = plan.parts.clone();
     let branch_cuts: Vec<usize> = (1..parts.len()).filter(|cut| parts[cut - 1].cpls != parts[*cut].cpls).collect();
     let closest: Vec<usize> = (0..parts.len()).filter(|index| parts[*index].has_any_closest(tree)).collect();

@@ -113,19 +113,18 @@ struct RowBudget {
 
 impl RowBudget {
     fn new(tree: &Tree, columns: &[Column], height: usize) -> Self {
-        let mut spare = rows_above_names(tree, height).saturating_sub(columns::min_height(tree, columns));
+        let mut spare = rows_above_names(height).saturating_sub(columns::min_height(tree, columns));
         let has_hops = tree.requests.is_some() && spare >= MIN_HOP_ROWS && starts_far_from_key(tree, columns);
         let hop_rows = if has_hops { (height / ROWS_PER_HOP).min(spare - 1).max(MIN_HOP_ROWS) } else { 0 };
         spare -= hop_rows;
-        let claim_rows = usize::from(tree.is_compact && tree.has_claims());
-        let has_heading = spare > claim_rows && !tree.has_divider;
+        let has_heading = spare > 0 && !tree.has_divider;
         spare -= usize::from(has_heading);
         let has_route = spare > 0 && tree.route.is_some() && !tree.hides_route;
         spare -= usize::from(has_route);
 
         let has_tall_pile = columns.iter().any(|column| column.count > MAX_SHORT_PILE);
         let further_labels = if has_tall_pile { spare.div_ceil(SPARE_ROWS_PER_LABEL) } else { spare };
-        let body = rows_above_names(tree, height) + 1 - hop_rows - usize::from(has_heading) - usize::from(has_route);
+        let body = rows_above_names(height) + 1 - hop_rows - usize::from(has_heading) - usize::from(has_route);
         Self { height, has_hops, has_heading, has_route, body, max_label_rows: 1 + further_labels }
     }
 }
@@ -135,16 +134,16 @@ fn starts_far_from_key(tree: &Tree, columns: &[Column]) -> bool {
     columns.iter().take_while(|column| !column.has_any_closest(tree)).any(|column| column.has_this_node(tree))
 }
 
-/// Returns what remains of `height` after the row for the names and the bracket's row, if there is one.
-fn rows_above_names(tree: &Tree, height: usize) -> usize {
-    height - 1 - usize::from(tree.has_bracket_row())
+/// Returns what remains of `height` after the row for the names and the bracket's row.
+fn rows_above_names(height: usize) -> usize {
+    height - 2
 }
 
 impl<'a> Grid<'a> {
     pub(super) fn new(tree: &'a Tree, room: Room, theme: &'a Theme) -> Self {
         let width = usize::from(room.size.width);
         let least_height = usize::from(room.least_height.clamp(MIN_SIZE.height, room.size.height));
-        let columns = columns::choose(tree, width, rows_above_names(tree, least_height));
+        let columns = columns::choose(tree, width, rows_above_names(least_height));
         let budget = RowBudget::new(tree, &columns, room.size.height.into());
 
         let mut grid = Self::with_columns(tree, theme, width, columns, &budget);

@@ -67,7 +67,7 @@ fn format_bracket(label: &str, width: usize) -> String {
 pub(super) fn rows_below_ground(grid: &Grid, index: usize, bracket: Option<&PlannedBracket>) -> usize {
     let span = &grid.spans[index];
     let is_beside = |bracket: &PlannedBracket| span.end < bracket.x || bracket.cells().end < span.start;
-    if !grid.tree.is_around_key() || !grid.tree.has_bracket_row() || !bracket.is_none_or(is_beside) {
+    if !grid.tree.is_around_key() || !bracket.is_none_or(is_beside) {
         grid.label_rows
     } else if grid.tree.is_preview && grid.own_column == Some(index) {
         grid.height - grid.ground

@@ -2,24 +2,15 @@
 //!
 //! The decision depends on the window, the size of the network and k, so that no query makes the chart come or go.
 
-use ratatui::layout::{Rect, Size};
+use ratatui::layout::Size;
 
 use crate::view::{
     Scene,
     diagrams::map::{Extras, LaneCount, Leaves, MAX_NAMED_LEAVES, Widths, count_nodes},
-    widgets::{
-        areas::{self, FRAME_HEIGHT},
-        canvas::Canvas,
-        layout::Arrangement,
-        names,
-    },
+    widgets::names,
 };
 use kadscope_engine::dht::TAIL;
 
-/// The columns that a pane's borders and padding take.
-const FRAME_WIDTH: u16 = 4;
-/// The rows of the legend, the latest result and the prompt.
-const ROWS_BELOW_BARE_CHART: u16 = 3;
 /// With a larger k, a `put` in a network that is not small is a wall of arrows.
 const MAX_K: usize = 8;
 /// A real network of more known peers is not counted, which would slow down each frame.
@@ -30,8 +21,6 @@ const MIN_HEIGHT: usize = 10;
 const TEXT_ROWS: usize = 4;
 /// How many more rows than levels a usual tree has above the ground.
 const SPARE_FORK_ROWS: usize = 3;
-/// The rows that a long result may take from the chart before it gives way.
-const SQUEEZE_ROWS: u16 = 4;
 /// The rows that must remain for the headline and the arrows if the tree has extras, which come richest first.
 const ROWS_BESIDE_EXTRAS: [(Extras, usize); 3] = [(Extras::Tall, 20), (Extras::Bits, 20), (Extras::Heading, 18)];
 /// A lookup among piles has several hops, which need this many more rows below a tall tree.
@@ -97,24 +86,4 @@ fn least_width(scene: &Scene, size: usize, k: usize) -> usize {
         return with_piles;
     }
     with_piles.min(Widths::LEAST.total(LaneCount { leaves: size, piles: 0 }))
-}
-
-/// Returns the size that `area` has without a long result.
-pub(super) fn usual_size(canvas: &Canvas, area: Rect) -> Size {
-    let usual = match canvas.layout.arrangement {
-        Arrangement::Stacked => zoomed_size(canvas.frame.area()).height,
-        Arrangement::BareChart => bare_size(canvas.frame.area()).height,
-        _ => area.height,
-    };
-    Size::new(area.width, usual.clamp(area.height, area.height + SQUEEZE_ROWS))
-}
-
-/// Returns the size that the chart has in the zoomed pane.
-pub(super) fn zoomed_size(window: Rect) -> Size {
-    Size::new(window.width.saturating_sub(FRAME_WIDTH), areas::usual_body_height(window).saturating_sub(FRAME_HEIGHT))
-}
-
-/// Returns the size that the chart has without the header, the footer and the frames.
-pub(super) fn bare_size(window: Rect) -> Size {
-    Size::new(window.width.saturating_sub(2), window.height.saturating_sub(ROWS_BELOW_BARE_CHART))
 }

@@ -5,7 +5,7 @@ mod rows;
 mod stores;
 mod timeouts;
 
-use kadscope::{ui::ScreenMode, view::QueriesFigure};
+use kadscope::{ui::ScreenMode, view::Figure};
 use kadscope_engine::{
     command::ScreenFormat,
     dht::{Digest, PROTOCOL, RecordOrigin, Stamp, StoredRecord, Version},
@@ -90,7 +90,7 @@ fn pane(world: &World, width: u16, height: u16) -> String {
 }
 
 fn has_chart(world: &World, width: u16, height: u16) -> bool {
-    world.drawn(width, height).queries_figure == QueriesFigure::Chart
+    world.drawn(width, height).figure == Figure::Chart
 }
 
 /// Returns the world after the app has drawn a frame, and has reported it to the UI.

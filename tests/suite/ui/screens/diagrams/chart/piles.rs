@@ -1,6 +1,6 @@
 //! The chart of a network that has more nodes than leaves.
 
-use kadscope::ui::{ChartStatus, ScreenMode};
+use kadscope::ui::ScreenMode;
 use kadscope_engine::event::NodeIndex;
 
 use super::{
@@ -9,7 +9,7 @@ use super::{
         simulation::{QUERY, Simulation},
         *,
     },
-    has_chart, pane, redrawn, with_peers,
+    has_chart, pane, with_peers,
 };
 
 pub(super) fn worlds() -> Vec<NamedWorld> {
@@ -63,22 +63,6 @@ fn chart_depends_on_window_size_and_k() {
     assert!(!has_chart(&class, 200, 55));
     class.state.session.k = 8;
     assert!(has_chart(&class, 200, 55));
-}
-
-#[test]
-fn border_offers_the_zoom_that_makes_the_chart_fit() {
-    let world = with_query(demo_network_with_k(200, 4));
-    assert_hides(&world.screen(80, 24), "+ chart");
-    assert_shows(&world.screen(80, 24), "F6 tree");
-
-    for height in [30, 45] {
-        assert_shows(&world.screen(120, height), "+ chart");
-        let zoomed = redrawn(world.clone(), 120, height).after(Action::ToggleZoom);
-        assert!(has_chart(&zoomed, 120, height));
-        assert!(has_chart(&zoomed.clone().with_typed("get size"), 120, height));
-        let restored = redrawn(zoomed, 120, height).after(Action::ToggleZoom);
-        assert_eq!(restored.drawn(120, height).chart, ChartStatus::NeedsZoom);
-    }
 }
 
 #[test]
