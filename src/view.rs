@@ -146,10 +146,9 @@ fn draw_top(canvas: &mut Canvas, areas: &Areas, scene: &Scene) {
     card::draw(canvas, areas.card, scene, &footer::displaced_hints(areas.footer, scene));
 }
 
-/// Draws the footer, the console and the overlay. They come last, because the completion menu and the overlay cover
+/// Draws the console and the overlay. They come last, because the completion menu and the overlay cover
 /// parts of the body.
 fn draw_bottom(canvas: &mut Canvas, areas: &Areas, overlay: Option<Overlay>, scene: &Scene) {
-    footer::draw(canvas, areas.footer, scene);
     console::draw(canvas, areas, overlay.as_ref(), scene);
     if let Some(overlay) = overlay {
         overlay.draw(canvas, scene);

@@ -513,7 +513,7 @@ pub static BINDINGS: &[Binding] = &[
     },
     Binding {
         keys: "+",
-        description: "toggle full screen for the focused pane",
+        description: "toggle full screen for the focused pane, or at the prompt for the chart",
         scope: Scope::EmptyLine,
         condition: Precondition::SharedScreen,
         hint: Some(Hint::new("+", HintLabel::Zoom)),

@@ -10,18 +10,26 @@ pub(super) mod records;
 pub(super) mod requests;
 pub(super) mod routing_changes;
 
-use ratatui::layout::Rect;
+use ratatui::layout::{Rect, Size};
 
+use self::queries::chart::room::Needs;
 use super::{
     Scene,
     widgets::{
-        areas::{MIN_LIST_WIDTH, PaneAreas},
+        areas::{FRAME_HEIGHT, MIN_LIST_WIDTH, PaneAreas},
         canvas::{Canvas, split_left},
         frame,
         layout::MIN_SIZE_FOR_ALL_PANES,
     },
 };
 use crate::ui::{Focus, Pane, Script, Spotlight};
+
+/// The Queries pane gets this many columns for a chart before the left column grows.
+const ROOMY_CHART_WIDTH: u16 = 86;
+/// In a narrower window, the lists beside a chart with piles do without their least important columns.
+const MIN_WIDTH_FOR_LISTS_BESIDE_PILES: u16 = 90;
+const LEFT_WIDTH_BESIDE_LEAVES: u16 = 27;
+const LEFT_WIDTH_BESIDE_PILES: u16 = 21;
 
 pub(super) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene, pane: Pane) {
     match pane {
@@ -48,9 +56,22 @@ pub(super) fn is_list_browsed(scene: &Scene) -> bool {
 /// Divides the body among the panes and the previews, with the Peers pane above the routing table.
 ///
 /// `needs_address` is true if the header has no room for this node's address, so that the Peers pane should show it.
-pub(super) fn arrange(body: Rect, _usual_height: u16, window: Rect, scene: &Scene, needs_address: bool) -> PaneAreas {
-    let table_height = buckets::preferred_height(scene, PaneAreas::left_width(body));
-    previews::make_room(PaneAreas::new(body, peers::preferred_rows(scene), table_height), scene, window, needs_address)
+pub(super) fn arrange(body: Rect, usual_height: u16, window: Rect, scene: &Scene, needs_address: bool) -> PaneAreas {
+    let width = left_width(Rect { height: usual_height, ..body }, scene);
+    let areas = PaneAreas::new(body, width, peers::preferred_rows(scene), buckets::preferred_height(scene, width));
+    previews::make_room(areas, scene, window, needs_address)
+}
+
+/// Returns the width of the left column, which gives way to the chart if the network then gets one. A caption may be
+/// about what the column would lose.
+fn left_width(body: Rect, scene: &Scene) -> u16 {
+    let usual = PaneAreas::usual_left_width(body);
+    let Some(needs) = Needs::new(scene).filter(|_| !scene.hides.previews) else { return usual };
+    let least = if needs.has_piles { LEFT_WIDTH_BESIDE_PILES } else { LEFT_WIDTH_BESIDE_LEAVES };
+    let roomy = body.width.saturating_sub(ROOMY_CHART_WIDTH).clamp(MIN_LIST_WIDTH, usual);
+    let fits = |left: &u16| needs.fits(Size::new(body.width - left - 4, body.height.saturating_sub(FRAME_HEIGHT)));
+    let is_cramped = needs.has_piles && body.width < MIN_WIDTH_FOR_LISTS_BESIDE_PILES;
+    (!is_cramped).then_some(roomy).into_iter().chain([least]).find(fits).unwrap_or(usual)
 }
 
 /// The panes that a caption is about.

@@ -22,7 +22,10 @@ use super::{
     chrome::{card, header, notices, presentation},
     panes::{
         self,
-        queries::{chart::Chart, figure::Space},
+        queries::{
+            chart::{Chart, room::Needs},
+            figure::Space,
+        },
     },
     widgets::{
         areas::{self, Areas, Heights, PaneAreas},
@@ -158,7 +161,12 @@ fn notice_height(window: Rect, scene: &Scene, arrangement: Arrangement) -> u16 {
 }
 
 fn divide(window: Rect, scene: &Scene, arrangement: Arrangement, notice: u16) -> Areas {
-    let heights = || Heights { header: header::height(scene, window.width), card: card::height(scene, window), notice };
+    let heights = || Heights {
+        header: header::height(scene, window.width),
+        card: card::height(scene, window),
+        notice,
+        has_piles: Needs::new(scene).is_some_and(|needs| needs.has_piles),
+    };
     match arrangement {
         Arrangement::TooSmall => Areas::default(),
         Arrangement::Presentation => presentation::divide(window, scene, notice),
@@ -174,7 +182,7 @@ fn divide_into_columns(window: Rect, scene: &Scene) -> Areas {
     let header = header::height(scene, window.width);
     let width = areas::side_width(window);
     let card = card::height_in_column(scene, width);
-    let areas = Areas::columns(window, Heights { header, card, notice: 0 }, card::has_caption(scene));
+    let areas = Areas::columns(window, Heights { header, card, ..Heights::default() }, card::has_caption(scene));
 
     // The console keeps its size, so that the panes stay in place. It grows only if a failure's advice does not fit.
     let usual = areas.notices();

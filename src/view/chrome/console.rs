@@ -1,8 +1,8 @@
-//! The Command pane: the latest notices above the prompt.
+//! The Command pane: the latest notices above the prompt, and the key hints below it.
 
 use ratatui::layout::Rect;
 
-use super::{header, menu, notices, overlay::Overlay, prompt, tabs};
+use super::{footer, header, menu, notices, overlay::Overlay, prompt, tabs};
 use crate::{
     ui::{ClickTarget, ScrollArea},
     view::{
@@ -19,8 +19,10 @@ pub(crate) fn draw(canvas: &mut Canvas, areas: &Areas, overlay: Option<&Overlay>
     let inside = if areas.is_console_framed { draw_frame(canvas, areas.console, scene) } else { areas.console };
     let (notices, prompt) = split_top(inside, inside.height.saturating_sub(1));
     // Skip the contents if the overlay covers the prompt, because the terminal's cursor would show through it.
-    if overlay.is_none_or(|overlay| !overlay.covers(prompt)) {
-        draw_contents(canvas, notices, prompt, nearest_frame(canvas, areas), scene);
+    let is_border_taken = overlay.is_none_or(|overlay| !overlay.covers(prompt))
+        && draw_contents(canvas, notices, prompt, nearest_frame(canvas, areas), scene);
+    if !(is_border_taken && areas.footer.intersects(areas.console)) {
+        footer::draw(canvas, areas.footer, scene);
     }
 }
 
@@ -47,11 +49,19 @@ fn draw_frame(canvas: &mut Canvas, area: Rect, scene: &Scene) -> Rect {
     inside
 }
 
-/// Draws the latest notices, and the prompt with its completion menu.
-pub(super) fn draw_contents(canvas: &mut Canvas, notices: Rect, prompt: Rect, frame: Option<Rect>, scene: &Scene) {
+/// Draws the latest notices, and the prompt with its completion menu. Returns whether a notice stands on the
+/// border of `frame`.
+pub(super) fn draw_contents(
+    canvas: &mut Canvas,
+    notices: Rect,
+    prompt: Rect,
+    frame: Option<Rect>,
+    scene: &Scene,
+) -> bool {
     canvas.add_click_target(notices, ClickTarget::Prompt);
     canvas.add_click_target(prompt, ClickTarget::Prompt);
-    notices::draw(canvas, padded(notices), frame, scene);
+    let is_border_taken = notices::draw(canvas, padded(notices), frame, scene);
     prompt::draw(canvas, prompt, scene);
     menu::draw(canvas, prompt, scene);
+    is_border_taken
 }

@@ -28,11 +28,10 @@ pub(crate) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene) {
     if area.is_empty() {
         return;
     }
-    let area = padded(area);
     let mut x = area.x;
     let mut hints = keymap::footer_hints(scene.ui, scene.state, scene.demo);
     let hint_width = |hint: &Hint| text::width(hint.key) + 1 + <&str>::from(hint.label).len() + 2;
-    while hints.iter().map(hint_width).sum::<usize>() > usize::from(area.width) + 2
+    while hints.iter().map(hint_width).sum::<usize>() > usize::from(area.width)
         && let Some(index) = keymap::least_useful_hint(&hints, scene.ui)
     {
         hints.remove(index);
@@ -40,13 +39,14 @@ pub(crate) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene) {
 
     for hint in hints {
         let label: &str = hint.label.into();
-        let spans =
-            [Span::styled(hint.key, scene.theme.strong_accent), Span::styled(format!(" {label}"), scene.theme.quiet)];
+        // The blanks interrupt a border.
+        let key = Span::styled(hint.key, scene.theme.strong_accent);
+        let spans = [Span::raw(" "), key, Span::styled(format!(" {label} "), scene.theme.quiet)];
         if usize::from(x) + spans.iter().map(Span::width).sum::<usize>() > area.right().into() {
             break;
         }
         let entry = canvas.print(area, x, area.y, &spans);
-        canvas.add_click_target(entry, ClickTarget::KeyHint(hint.key));
-        x = entry.right().saturating_add(2);
+        canvas.add_click_target(padded(entry), ClickTarget::KeyHint(hint.key));
+        x = entry.right();
     }
 }

@@ -37,16 +37,16 @@ const MAX_LINES_BELOW_PICTURE: u16 = 2;
 /// Draws the notices into `area`.
 ///
 /// The line about peers leaves like any other. If it is the newest, but would cut a result, it stands on the bottom
-/// border of `frame`.
-pub(super) fn draw(canvas: &mut Canvas, area: Rect, frame: Option<Rect>, scene: &Scene) {
+/// border of `frame`. Returns whether it does.
+pub(super) fn draw(canvas: &mut Canvas, area: Rect, frame: Option<Rect>, scene: &Scene) -> bool {
     let mut turnover = TurnoverLine::new(scene);
     let is_newest = |turnover: &TurnoverLine| messages(scene).next().is_none_or(|newest| newest.at < turnover.at);
-    if let Some(frame) = frame
-        && let Some(newest) = turnover.take_if(|turnover| is_newest(turnover) && !has_spare_row(scene, area))
-    {
+    let on_border = turnover.take_if(|turnover| frame.is_some() && is_newest(turnover) && !has_spare_row(scene, area));
+    if let Some((frame, newest)) = frame.zip(on_border.as_ref()) {
         frame::replace_legend(canvas, frame, newest.to_line(scene, area.width.saturating_sub(2).into()).spans);
     }
     draw_messages(canvas, area, scene, turnover);
+    on_border.is_some()
 }
 
 /// Returns whether the feedback and the newest notice leave a row of `area` free.

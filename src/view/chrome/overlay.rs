@@ -13,7 +13,7 @@ use crate::{
     view::{
         Scene,
         widgets::{
-            areas::PaneAreas,
+            areas::{MIN_LIST_WIDTH, PaneAreas},
             canvas::{Canvas, padded, to_u16},
             figure::Figure,
             frame::{self, Emphasis, Legend},
@@ -47,11 +47,12 @@ impl Overlay {
         let topic = scene.ui.explained_topic()?;
         let previews = panes.records.union(panes.requests);
         let left = panes.peers.union(previews);
+        let column_beside_queries = Rect { width: left.width.max(MIN_LIST_WIDTH), ..left };
         let right = panes.queries;
         let (column, background) = match topic {
             Topic::Pane(Pane::Peers) => (right, vec![panes.buckets, previews, right, console]),
             Topic::Pane(Pane::Buckets) => (right, vec![panes.peers, previews, right, console]),
-            _ => (left, vec![left, console]),
+            _ => (column_beside_queries, vec![left, console]),
         };
         // In a short window, the console is in the same column, and the overlay may need its rows.
         let shares_column = console.x == column.x && console.right() <= column.right();

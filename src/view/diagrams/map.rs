@@ -37,7 +37,7 @@ mod tree;
 pub(crate) use buckets::BucketTree;
 pub(crate) use key::KeyMap;
 pub(crate) use layout::{
-    lanes::{Extras, Lane},
+    lanes::{Extras, Lane, Stature},
     widths::{LaneCount, MAX_NAMED_LEAVES, Widths},
 };
 pub(crate) use leaves::{Leaves, count_nodes, fit_name};

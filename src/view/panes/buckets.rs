@@ -37,7 +37,7 @@ use crate::{
     },
 };
 use kadscope_engine::{dht::Kind, dht::kad_index, format::pluralize, state::Query};
-use rows::{Table, TableLayout, bucket_line, empty_runs, has_new_peer, new_peer_style, own_line, run_line};
+use rows::{Table, TableLayout, bucket_line, empty_runs, own_line, run_line};
 
 /// The minimum width at which the zoomed pane shows the column of details beside the map.
 const MIN_WIDTH_FOR_DETAILS: u16 = 110;
@@ -146,9 +146,6 @@ fn legend(scene: &Scene, skipped: usize, has_own_row: bool) -> Legend {
         legend.push(label.glyph, label.style, label.word);
     }
 
-    if has_new_peer(scene) {
-        legend.push(" ", new_peer_style(scene), "just added");
-    }
     if key_bucket(scene).is_some_and(|cpl| cpl < state.bucket_count() || has_own_row) {
         legend.push("◆", theme.mark, "key");
     }

@@ -5,7 +5,7 @@ use std::ops::RangeInclusive;
 use ratatui::layout::{Constraint, Layout, Margin, Rect};
 
 use super::{
-    canvas::{split_left, split_top},
+    canvas::{padded, split_left, split_top},
     layout::WindowClass,
 };
 
@@ -31,9 +31,11 @@ const MIN_RECORDS_HEIGHT: u16 = TABLE_OVERHEAD + 1;
 /// this many.
 const MIN_RECORDS_BESIDE_ADDRESS: u16 = 4;
 const MIN_SHARED_PREVIEW_HEIGHT: u16 = TABLE_OVERHEAD + 4;
-/// In a window shorter than this, a script's card gets the rows of the footer and the rows that are usually reserved
-/// for notices.
-const MIN_HEIGHT_FOR_CARD_AND_FOOTER: u16 = 30;
+/// In a window shorter than this, a script's card gets the rows that are usually reserved for notices, and has the
+/// key hints.
+const MIN_HEIGHT_FOR_CARD_AND_NOTICE: u16 = 30;
+/// In a window shorter than this, the key hints stand in the border of the console.
+const MIN_HEIGHT_FOR_FOOTER: u16 = 42;
 
 /// The heights that depend on what is shown, in lines.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
@@ -43,6 +45,8 @@ pub(crate) struct Heights {
     pub(crate) card: u16,
     /// The lines needed to show the newest notice.
     pub(crate) notice: u16,
+    /// Whether the network's chart has piles, and needs a row of the console in a low window.
+    pub(crate) has_piles: bool,
 }
 
 /// The areas of the screen, from top to bottom. An area that is not shown is empty.
@@ -59,6 +63,7 @@ pub(crate) struct Areas {
     /// The notices and the prompt.
     pub(crate) console: Rect,
     pub(crate) is_console_framed: bool,
+    /// The key hints. They may lie on the bottom border of the console.
     pub(crate) footer: Rect,
 }
 
@@ -153,13 +158,13 @@ impl Areas {
 
     pub(crate) fn stacked(window: Rect, heights: Heights) -> Self {
         let has_full_card = heights.card > 1;
-        let yields_to_card = has_full_card && window.height < MIN_HEIGHT_FOR_CARD_AND_FOOTER;
+        let yields_to_card = has_full_card && window.height < MIN_HEIGHT_FOR_CARD_AND_NOTICE;
         let usual_notices = match window.height {
             _ if yields_to_card => 0,
             _ if has_full_card => 1,
             ..24 => 1,
-            24..30 => 2,
-            30..42 => 3,
+            24..30 => 2 - u16::from(heights.has_piles),
+            30..42 => 3 - u16::from(heights.has_piles),
             42..54 => 4,
             54.. => 6,
         };
@@ -171,9 +176,11 @@ impl Areas {
             Constraint::Length(heights.card),
             Constraint::Fill(1),
             Constraint::Length(notices + 3),
-            Constraint::Length(u16::from(!yields_to_card)),
+            Constraint::Length(u16::from(window.height >= MIN_HEIGHT_FOR_FOOTER)),
         ])
         .areas(window);
+        let border = padded(Rect { y: console.bottom() - 1, height: 1, ..console });
+        let footer = if footer.is_empty() && !yields_to_card { border } else { footer };
         Self { header, card, body, console, is_console_framed: true, footer, ..Self::default() }
     }
 
@@ -194,14 +201,14 @@ impl Areas {
 }
 
 impl PaneAreas {
-    /// Returns the width of the left column.
-    pub(crate) fn left_width(body: Rect) -> u16 {
+    /// Returns the width of the left column unless the chart needs some of it.
+    pub(crate) fn usual_left_width(body: Rect) -> u16 {
         (body.width.saturating_mul(77) / 200).clamp(MIN_LIST_WIDTH, MAX_LIST_WIDTH)
     }
 
     /// Gives the routing table the `table_height` that it needs, and the Peers pane the rest of the left column.
-    pub(crate) fn new(body: Rect, peer_rows: u16, table_height: u16) -> Self {
-        let (left, queries) = split_left(body, Self::left_width(body));
+    pub(crate) fn new(body: Rect, left_width: u16, peer_rows: u16, table_height: u16) -> Self {
+        let (left, queries) = split_left(body, left_width);
         let min_peers_height = (TABLE_OVERHEAD + peer_rows.min(MIN_VISIBLE_PEERS)).min(body.height / 2);
         let peers_height = body.height.saturating_sub(table_height).max(min_peers_height);
         let (peers, buckets) = split_top(left, peers_height);
@@ -273,9 +280,13 @@ mod tests {
     #[test]
     fn routing_table_gets_its_rows_but_leaves_three_peers() {
         let body = Rect::new(0, 0, 80, 17);
-        assert_eq!(PaneAreas::new(body, 100, 8).buckets.height, 8);
-        assert_eq!(PaneAreas::new(body, 100, 30).peers.height, TABLE_OVERHEAD + 3);
-        assert_eq!(PaneAreas::new(body, 1, 30).peers.height, TABLE_OVERHEAD + 1, "no blank lines above hidden buckets");
+        assert_eq!(PaneAreas::new(body, 30, 100, 8).buckets.height, 8);
+        assert_eq!(PaneAreas::new(body, 30, 100, 30).peers.height, TABLE_OVERHEAD + 3);
+        assert_eq!(
+            PaneAreas::new(body, 30, 1, 30).peers.height,
+            TABLE_OVERHEAD + 1,
+            "no blank lines above hidden buckets"
+        );
     }
 
     #[test]
@@ -290,9 +301,10 @@ mod tests {
                     WindowClass::WideAndShort => Areas::columns(window, heights, false),
                     WindowClass::Small | WindowClass::TooSmall => Areas::tabs(window, 0),
                 };
-                let mut all = vec![areas.header, areas.tabs, areas.card, areas.console, areas.footer];
+                let mut all = vec![areas.header, areas.tabs, areas.card, areas.console];
+                all.extend(Some(areas.footer).filter(|footer| areas.console.intersection(*footer) != *footer));
                 if class == WindowClass::Large {
-                    let panes = PaneAreas::new(areas.body, 50, 14);
+                    let panes = PaneAreas::new(areas.body, 30, 50, 14);
                     all.extend([panes.peers, panes.buckets, panes.queries]);
                 } else if class == WindowClass::WideAndShort {
                     let panes = PaneAreas::columns(&areas);

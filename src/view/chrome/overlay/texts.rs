@@ -96,11 +96,11 @@ fn join() -> Explanation {
     Explanation {
         title: "Reading a join",
         answer: Answer::new(
-            "Each line is a bucket of your routing table, below the nodes that belong in it.",
+            "Each column is a bucket of your routing table, below the nodes that belong in it.",
             "A peer that your node reaches takes a free slot of its bucket.",
         ),
         notes: vec![
-            "First, your node looks up its own hash. Each arrow is one request, and they shrink toward your neighbors.",
+            "First, your node looks up its own hash. Each arrow is one request, and the heavy ones lead to your closest neighbor.",
             "Then it looks up a key in each farther bucket, until that is full. Each arrow is one such lookup.",
         ],
         keys: &[("F4", "one lookup in detail")],
@@ -111,14 +111,16 @@ fn chart() -> Explanation {
     Explanation {
         title: "Reading the chart",
         answer: Answer::new(
-            "Each line is a node, or a pile of them, and each arrow is one request.",
-            "Time runs downward. In the tree above, right is closer to the key.",
+            "Each arrow is one request, and right is closer to the key.",
+            "It ends below the node or the pile that was asked. Time runs downward.",
         ),
         notes: vec![
-            "A peer without the value suggests closer ones, which the next hop asks. Requests are never forwarded.",
+            "A peer suggests closer ones, which the next hop asks. Requests are never forwarded.",
+            "Heavy arrows lead to the result, and gray ones do not.",
+            "“Bits matched” counts the leading bits that a hash shares with the key's.",
             "An arrow ends in ■ if it stored or found a value, and in × if it failed. It is dashed while it waits.",
-            "A mark without an arrow is an expiry, a stop, or a change whose request your node did not see.",
-            "Gray titles are about other keys, and gray leaves may be out of date.",
+            "Marks without an arrow are expiries, stops, or requests that share a row.",
+            "Gray leaves may be out of date.",
         ],
         keys: &[("F4", "one lookup in detail"), ("PageUp", "earlier rows")],
     }
@@ -148,7 +150,7 @@ fn query_table() -> Explanation {
 }
 
 fn tree_notes(scene: &Scene) -> Vec<&'static str> {
-    let mut notes = vec!["On a branch, 0·1·0 is three bits without a fork, and … stands for bits that do not fit."];
+    let mut notes = vec!["On a branch, 010 is three bits without a fork, and … stands for bits that do not fit."];
     if scene.small_network_size().is_none() {
         notes.push("Where names do not fit, nodes form a pile, with their number on top.");
     }

@@ -32,16 +32,35 @@ use kadscope_engine::{
     },
 };
 
-/// Returns the sentences about a lookup, most important first.
-pub(crate) fn sentences(scene: &Scene, query: &Query, lookup: &Lookup) -> Vec<Span<'static>> {
-    let mut sentences = result_and_reason(scene, query, lookup);
-    if lookup.is_widened {
-        sentences.push(Span::raw("Requests were overdue, so the lookup was widened to more peers at once."));
-    }
-    sentences
+/// The sentences about a lookup.
+pub(crate) struct Narration {
+    /// What the query has achieved, as soon as that is known.
+    pub(crate) result: Option<Span<'static>>,
+    /// Why it goes on or has ended. A remark about something that is wrong has a style.
+    pub(crate) remarks: Vec<Span<'static>>,
 }
 
-fn result_and_reason(scene: &Scene, query: &Query, lookup: &Lookup) -> Vec<Span<'static>> {
+impl Narration {
+    fn new(result: Option<Span<'static>>, remark: Option<Span<'static>>) -> Self {
+        Self { result, remarks: Vec::from_iter(remark) }
+    }
+}
+
+/// Returns the sentences about a lookup, most important first.
+pub(crate) fn sentences(scene: &Scene, query: &Query, lookup: &Lookup) -> Vec<Span<'static>> {
+    let Narration { result, remarks } = narrate(scene, query, lookup);
+    result.into_iter().chain(remarks).collect()
+}
+
+pub(crate) fn narrate(scene: &Scene, query: &Query, lookup: &Lookup) -> Narration {
+    let mut narration = result_and_reason(scene, query, lookup);
+    if lookup.is_widened {
+        narration.remarks.push(Span::raw("Requests were overdue, so the lookup was widened to more peers at once."));
+    }
+    narration
+}
+
+fn result_and_reason(scene: &Scene, query: &Query, lookup: &Lookup) -> Narration {
     let Scene { ui, theme, .. } = *scene;
     if let Some(guess) = scene.guess(query) {
         let ending = if !guess.is_incomplete() {
@@ -53,16 +72,17 @@ fn result_and_reason(scene: &Scene, query: &Query, lookup: &Lookup) -> Vec<Span<
         } else {
             ". Press Esc to cancel."
         };
-        return vec![Span::styled(guess.status_text(scene.demo) + ending, theme.strong)];
+        return Narration::new(None, Some(Span::styled(guess.status_text(scene.demo) + ending, theme.strong)));
     }
 
     if scene.hides.holders {
-        return vec![progress(scene, query, lookup)];
+        return Narration::new(None, Some(progress(scene, query, lookup)));
     }
     let has_failed = query.finished.is_some() && !query.is_successful();
     let is_unknown = query.verdict.as_ref().is_some_and(|verdict| verdict.code == OutcomeCode::Unseen);
     if is_unknown && !query.is_partly_observed() {
-        return vec![Span::styled(outcome_sentence(scene, query), theme.strong), Span::raw("Its result is unknown.")];
+        let outcome = Span::styled(outcome_sentence(scene, query), theme.strong);
+        return Narration::new(Some(outcome), Some(Span::raw("Its result is unknown.")));
     }
     let (headline, style) = if has_failed {
         (Some(outcome_sentence(scene, query)), if query.is_queued_locally() { theme.active } else { theme.bad })
@@ -78,7 +98,7 @@ fn result_and_reason(scene: &Scene, query: &Query, lookup: &Lookup) -> Vec<Span<
     let cause = if needs_cause { cause::explain_failure(scene, query, lookup) } else { None };
     if let (Some(headline), Some(Cause { clause, detail })) = (&headline, cause) {
         let headline = format!("{}: {clause}.", headline.trim_end_matches('.'));
-        return [Span::styled(headline, style)].into_iter().chain(detail.map(Span::raw)).collect();
+        return Narration::new(Some(Span::styled(headline, style)), detail.map(Span::raw));
     }
 
     // A slow lookup is not why a store has failed.
@@ -89,7 +109,7 @@ fn result_and_reason(scene: &Scene, query: &Query, lookup: &Lookup) -> Vec<Span<
         }
         _ => progress(scene, query, lookup),
     };
-    headline.map(|headline| Span::styled(headline, style)).into_iter().chain([explanation]).collect()
+    Narration::new(headline.map(|headline| Span::styled(headline, style)), Some(explanation))
 }
 
 /// Marks a headline as history if it no longer holds. One that says which demo nodes have stopped needs no mark for
@@ -193,29 +213,45 @@ fn result(scene: &Scene, query: &Query, lookup: &Lookup) -> Option<String> {
 }
 
 /// Returns a short headline for a successful `get` or `put`, such as "Stored on 4 peers." The diagram names the peers.
+pub(super) fn brief_result(scene: &Scene, query: &Query) -> Option<String> {
+    let (value, holders) =
+        plain_result(scene, query, u16::MAX.into()).filter(|_| query.is_successful() && !query.kind.is_provide())?;
+    let action = value.map_or_else(|| "Stored".to_owned(), |value| format!("Found {value}"));
+    let peer_count = holders.iter().filter(|holder| **holder != scene.state.session.peer).count();
+    (peer_count > 0).then(|| with_tense(scene, query, format!("{action} on {}.", format_peer_count(peer_count))))
+}
+
+/// Returns the value that a `get` has found so far, and the nodes that had it. For a `put` or a `provide`, it returns
+/// only the nodes.
 ///
 /// Returns `None` if there is more to say, for example because the values conflict or a holder has stopped.
-pub(super) fn brief_result(scene: &Scene, query: &Query) -> Option<String> {
-    if !query.is_successful() || query.is_partly_observed() || scene.hides.holders || breaks_rule(scene, query) {
+pub(crate) fn plain_result(scene: &Scene, query: &Query, value_width: usize) -> Option<(Option<String>, Vec<PeerId>)> {
+    let has_failed = query.finished.is_some() && (!query.is_successful() || query.is_partial_success());
+    if has_failed || query.is_partly_observed() || scene.hides.holders || breaks_rule(scene, query) {
         return None;
     }
-    let (action, holders): (String, Vec<PeerId>) = match (query.kind, &query.values[..]) {
-        (Kind::Get, [found]) => {
-            (format!("Found {}", quote_value(query, &found.value)), found.holders.iter().flatten().copied().collect())
-        }
-        (Kind::Put, _) => ("Stored".to_owned(), query.stored_on().collect()),
-        _ => return None,
-    };
+    let mut holders = if query.kind == Kind::Provide { query.stored_on().collect() } else { named_peers(scene, query) };
     let is_intact = holders.iter().all(|peer| !query.is_attacker(peer) && !scene.is_stopped(peer));
-    let headline = format!("{action} on {}.", format_peer_count(holders.len()));
-    (is_intact && !holders.is_empty()).then(|| with_tense(scene, query, headline))
+    if holders.is_empty() || !is_intact {
+        return None;
+    }
+    match (query.kind, &query.values[..]) {
+        (Kind::Get, [found]) => Some((Some(quote_value(query, &found.value, value_width)), holders)),
+        _ if query.finished.is_none() || query.region.is_some() => None,
+        (Kind::Provide, _) => Some((None, holders)),
+        (Kind::Put, _) => {
+            holders.extend(scene.state.holds_own_copy(query).then_some(scene.state.session.peer));
+            Some((None, holders))
+        }
+        _ => None,
+    }
 }
 
 /// Returns a value in quotes, or the description of a signed record.
-fn quote_value(query: &Query, value: &[u8]) -> String {
+fn quote_value(query: &Query, value: &[u8], width: usize) -> String {
     match SignedValue::decode(&query.key, value) {
         Some(_) => describe_record_value(&query.key, value, query.wall_clock_start),
-        None => query_status::quote_value(query, value, u16::MAX.into()),
+        None => query_status::quote_value(query, value, width),
     }
 }
 
@@ -246,7 +282,7 @@ fn found_value(scene: &Scene, query: &Query) -> Option<String> {
     let (value, _) = query.best_value()?;
     let holders = named_peers(scene, query);
 
-    let text = quote_value(query, value);
+    let text = quote_value(query, value, u16::MAX.into());
     let conflict = if query.values.len() == 1 {
         ""
     } else if !query.differs_only_here() {
@@ -363,7 +399,12 @@ fn as_sentence(text: &str) -> String {
 /// Returns which rule the lookup breaks, or else why it continues or has ended.
 pub(crate) fn progress(scene: &Scene, query: &Query, lookup: &Lookup) -> Span<'static> {
     let broken = scene.state.visible_violations(query);
-    let Some(first) = broken.first() else { return Span::raw(explain(scene, query, lookup)) };
+    let Some(first) = broken.first() else {
+        return match explain_surprise(scene, query, lookup) {
+            Some(surprise) => Span::styled(surprise, scene.theme.active),
+            None => Span::raw(explain(scene, query, lookup)),
+        };
+    };
     let opening = if broken.len() > 1 {
         "This lookup breaks several rules. For example, it"
     } else {
@@ -371,6 +412,17 @@ pub(crate) fn progress(scene: &Scene, query: &Query, lookup: &Lookup) -> Span<'s
     };
     let violation = first.describe(|peer| names::short(scene, peer));
     Span::styled(as_sentence(&format!("{opening} {violation}")), scene.theme.bad)
+}
+
+/// Explains why peers have not done what the user expected, although the query has succeeded.
+fn explain_surprise(scene: &Scene, query: &Query, lookup: &Lookup) -> Option<String> {
+    if query.finished.is_none() || query.started_before_attach() || query.explain_purpose().is_some() {
+        return None;
+    }
+    if is_left_out_as_provider(scene, query) {
+        return Some(explain_own_provider_record(scene).to_owned());
+    }
+    cause::explain_refusals(scene, query, lookup)
 }
 
 fn explain(scene: &Scene, query: &Query, lookup: &Lookup) -> String {
@@ -394,10 +446,7 @@ fn explain(scene: &Scene, query: &Query, lookup: &Lookup) -> String {
         if lookup.peers.is_empty() && state.is_routing_table_unknown() {
             return "No initial peers and no requests were logged.".to_owned();
         }
-        if is_left_out_as_provider(scene, query) {
-            return explain_own_provider_record(scene).to_owned();
-        }
-        return cause::explain_refusals(scene, query, lookup).unwrap_or_else(|| explain_end(scene, query, lookup, end));
+        return explain_end(scene, query, lookup, end);
     }
 
     if query.store_requests > 0 {

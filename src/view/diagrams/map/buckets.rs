@@ -7,7 +7,10 @@ use ratatui::layout::Rect;
 use super::{
     builder::{Source, TreeBuilder},
     draw_pieces,
-    layout::buckets::{BucketLanes, Slots},
+    layout::{
+        buckets::{BucketLanes, Slots},
+        lanes::Stature,
+    },
     tree::{Center, Tree},
 };
 use crate::{
@@ -26,11 +29,11 @@ pub(crate) struct BucketTree<'a> {
 }
 
 impl<'a> BucketTree<'a> {
-    pub(crate) fn new(scene: &'a Scene<'a>, width: usize, height: usize) -> Self {
+    pub(crate) fn new(scene: &'a Scene<'a>, width: usize) -> Self {
         let state = scene.state;
         let source = if scene.knows_all_nodes() { Source::Demo } else { Source::KnownPeers };
         let tree = TreeBuilder::new(scene, source, Center::ThisNode, state.position, Pane::Peers).finish(&[]);
-        let lanes = BucketLanes::new(&tree, state.session.k, width, height);
+        let lanes = BucketLanes::new(&tree, state.session.k, width);
         Self { scene, tree, lanes }
     }
 
@@ -38,8 +41,8 @@ impl<'a> BucketTree<'a> {
         self.lanes.width
     }
 
-    pub(crate) fn height(&self, has_heading: bool) -> usize {
-        self.lanes.height(&self.tree, has_heading, self.scene.theme)
+    pub(crate) fn height(&self, stature: Stature) -> usize {
+        self.lanes.height(&self.tree, stature, self.scene.theme)
     }
 
     /// Returns the columns of the lifelines, of which the last is this node's.
@@ -53,12 +56,12 @@ impl<'a> BucketTree<'a> {
     }
 
     /// Draws the tree above the slots of a routing table with these peers, and returns its legend.
-    pub(crate) fn draw(&self, canvas: &mut Canvas, area: Rect, table: &[PeerId], has_heading: bool) -> Legend {
+    pub(crate) fn draw(&self, canvas: &mut Canvas, area: Rect, table: &[PeerId], stature: Stature) -> Legend {
         let Scene { state, theme, .. } = *self.scene;
         let mut slots = Slots { k: state.session.k, taken: BTreeMap::new() };
         for peer in table {
             *slots.taken.entry(state.peers.position(peer).common_prefix(&state.position)).or_default() += 1;
         }
-        draw_pieces(canvas, area, self.lanes.arrange(&self.tree, &slots, has_heading, theme))
+        draw_pieces(canvas, area, self.lanes.arrange(&self.tree, &slots, stature, theme))
     }
 }

@@ -16,6 +16,7 @@ mod labels;
 pub(super) mod lanes;
 mod leaf;
 mod pile;
+mod ruler;
 mod scale;
 pub(super) mod widths;
 
@@ -72,7 +73,8 @@ fn legend(drawing: &Drawing, grid: &Grid) -> Legend {
     let theme = grid.theme;
     let mass = match grid.scale {
         Scale::Glyphs { .. } => None,
-        Scale::Braille { .. } => Some(("⣿", theme.quiet, "one dot per node")),
+        Scale::Braille { per_dot: 1, .. } => Some(("⣿", theme.quiet, "one dot per node")),
+        Scale::Braille { .. } => Some(("⣿", theme.quiet, "nodes")),
         Scale::Bars { .. } => Some((scale::bar_glyph(theme), theme.frame, "nodes")),
     };
     let mut marks: Vec<Mark> = drawing.marks.iter().copied().collect();

@@ -5,11 +5,7 @@ use std::{
     collections::{BTreeMap, HashSet},
 };
 
-use ratatui::{
-    layout::{Rect, Size},
-    style::Style,
-    text::Span,
-};
+use ratatui::{layout::Rect, style::Style, text::Span};
 
 use super::{
     KeyMap,
@@ -17,7 +13,7 @@ use super::{
     draw_pieces,
     key::name_counted_nodes,
     layout::{
-        lanes::{Extras, Lane, Lanes, LeafDetails, LeafLabel, leaf_count},
+        lanes::{Extras, Lane, Lanes, LeafDetails, LeafLabel, Stature, leaf_count},
         widths::{MAX_NAMED_LEAVES, Widths},
     },
     mark::{self, Mark},
@@ -141,24 +137,30 @@ fn remove_surplus(scene: &Scene, tree: &mut Tree, width: usize, kept: &HashSet<P
 }
 
 impl<'a> Leaves<'a> {
-    /// Returns the tree around `target`, or else around this node. Its lanes fit into the width of `size`, and its forks
-    /// and piles into the height if they can. Of a demo's stopped nodes, only those in `kept` can get a leaf.
+    /// Returns the tree around `target`, or else around this node. Its lanes fit into `width`. Of a demo's stopped
+    /// nodes, only those in `kept` can get a leaf.
     pub(crate) fn new(
         scene: &'a Scene<'a>,
         target: Option<SortTarget>,
         query: Option<&'a Query>,
-        size: Size,
+        width: usize,
         kept: &HashSet<PeerId>,
     ) -> Self {
-        let record =
-            target.as_ref().filter(|target| target.peer.is_none()).map(|target| RecordFacts::new(scene, target, query));
+        let record_target = target.as_ref().filter(|target| target.peer.is_none());
+        let record = record_target.map(|target| RecordFacts::new(scene, target, query));
+        let publishers = record_target.map_or_default(|target| list_publishers(scene, target, query));
         let (mut tree, answer) = if let Some(target) = target {
             KeyMap::above_chart(scene, target, query).build()
         } else {
             (table::own_tree(scene, Source::KnownPeers, Pane::Peers), None)
         };
         let answer = answer.unwrap_or_else(|| table::answer(scene, &tree));
-        remove_surplus(scene, &mut tree, size.width.into(), kept);
+        remove_surplus(scene, &mut tree, width, kept);
+        let has_copy = |node: &PeerId| match tree.nodes.values().find(|other| other.peer == *node) {
+            Some(node) => tree.drawn_mark(node).is_copy(),
+            None => false,
+        };
+        tree.publishers = publishers.into_iter().filter(has_copy).collect();
 
         if !scene.knows_all_nodes() {
             name_counted_nodes(&mut tree);
@@ -168,7 +170,7 @@ impl<'a> Leaves<'a> {
             prefers_words: scene.chart_size.is_some(),
             has_times: record.is_some() && scene.counts_down(),
         };
-        let lanes = Lanes::new(&mut tree, scene.state.session.peer, size, details);
+        let lanes = Lanes::new(&mut tree, scene.state.session.peer, width, details);
         Self { scene, tree, answer, lanes, record }
     }
 
@@ -176,8 +178,12 @@ impl<'a> Leaves<'a> {
         self.lanes.width
     }
 
-    pub(crate) fn height(&self, extras: Extras) -> usize {
-        self.lanes.height(&self.tree, extras, self.scene.theme)
+    pub(crate) fn height(&self, stature: impl Into<Stature>) -> usize {
+        self.lanes.height(&self.tree, stature.into(), self.scene.theme)
+    }
+
+    pub(crate) fn rows_beside_forks(&self, extras: Extras) -> usize {
+        self.lanes.rows_beside_forks(&self.tree, extras, self.scene.theme)
     }
 
     /// Returns the leaves and piles, from left to right.
@@ -186,12 +192,7 @@ impl<'a> Leaves<'a> {
     }
 
     pub(crate) fn has_piles(&self) -> bool {
-        self.lanes().iter().any(|lane| lane.node.is_none())
-    }
-
-    /// Returns the columns between the lifelines of two adjacent leaves.
-    pub(crate) fn leaf_width(&self) -> usize {
-        self.lanes.leaf_width()
+        self.lanes.has_piles()
     }
 
     pub(crate) fn leaf_of(&self, node: &PeerId) -> Option<&Lane> {
@@ -203,7 +204,12 @@ impl<'a> Leaves<'a> {
         self.leaf_of(node).or_else(|| self.lanes.find_pile(&self.tree, &self.distance_to(node)))
     }
 
-    fn distance_to(&self, node: &PeerId) -> Distance {
+    /// Returns the column of a node's lifeline. A peer that is not in the tree is at the left edge.
+    pub(crate) fn x_of(&self, node: &PeerId) -> usize {
+        self.lane_of(node).map_or(0, Lane::x)
+    }
+
+    pub(crate) fn distance_to(&self, node: &PeerId) -> Distance {
         self.scene.state.peers.position(node).distance(&self.tree.position)
     }
 
@@ -228,7 +234,7 @@ impl<'a> Leaves<'a> {
     }
 
     /// Draws the tree, and returns its legend. It leaves to `?` the glyphs that the words below the leaves explain.
-    pub(crate) fn draw(&self, canvas: &mut Canvas, area: Rect, extras: Extras) -> Legend {
+    pub(crate) fn draw(&self, canvas: &mut Canvas, area: Rect, stature: Stature, chain: &[PeerId]) -> Legend {
         let theme = self.scene.theme;
         let nodes = self.lanes().iter().filter_map(|lane| lane.node);
         let mut marks: Vec<Mark> = nodes.clone().map(|node| self.mark(&node)).collect();
@@ -236,7 +242,8 @@ impl<'a> Leaves<'a> {
 
         marks.sort_unstable();
         mark::legend(&marks, theme).register(canvas, area);
-        draw_pieces(canvas, area, self.lanes.arrange(&self.tree, extras, labels, theme))
+        let chain: Vec<usize> = chain.iter().map(|node| self.x_of(node)).collect();
+        draw_pieces(canvas, area, self.lanes.arrange(&self.tree, stature, labels, &chain, theme))
     }
 
     fn mark(&self, id: &PeerId) -> Mark {
@@ -255,10 +262,11 @@ impl<'a> Leaves<'a> {
 
     fn label(&self, node: &PeerId, mark: Mark) -> LeafLabel {
         let Scene { state, theme, .. } = *self.scene;
-        let most = self.leaf_width();
+        let most = self.lanes.leaf_width();
         let name = if *node == state.session.peer {
-            let has_margin = most >= BADGE.len() || most >= self.tree.id_width + 2;
-            let badge = if has_margin { BADGE } else { BADGE.trim() };
+            let badges = [BADGE, BADGE.trim()];
+            let room = most + self.lanes.room_beside_own();
+            let badge = badges.into_iter().find(|badge| badge.len() <= room).unwrap_or("@you");
             Span::styled(badge, theme.accent.patch(theme.badge))
         } else {
             Span::styled(fit_name(self.scene, node, self.lanes.name_width()), mark.style(theme))
@@ -266,14 +274,13 @@ impl<'a> Leaves<'a> {
         let glyph = if mark == Mark::ThisNode { Span::styled("●", theme.accent) } else { mark.to_span(theme) };
 
         // Words of neighbors are two blanks apart, unless that would shorten "no copy" to "none".
-        let most = if self.lanes.stands_alone(node) { most.max(LONGEST_WORD) } else { most };
         let width = (most - 1).max(LONGEST_WORD).min(most);
         let (wordings, style) =
             self.condition(node, mark).or_else(|| self.describe_holding(node, width)).unwrap_or_default();
         let words = wordings.into_iter().find(|words| text::width(words) <= width).unwrap_or_default();
 
         let is_plain = matches!(mark, Mark::ThisNode | Mark::Connected | Mark::InTable | Mark::Plain);
-        let is_explained = is_plain || (!words.is_empty() && mark != Mark::CutOffHolder);
+        let is_explained = is_plain || (!words.is_empty() && mark != Mark::CutOffHolder && !self.has_piles());
         let words = Span::styled(words, style);
         LeafLabel { glyph, name, words, time: self.time_left(node), unexplained: (!is_explained).then_some(mark) }
     }
@@ -361,6 +368,19 @@ impl RecordFacts {
         let expiries = if scene.counts_down() { list_expiries(scene, *kind, key) } else { BTreeMap::new() };
         Self { kind: *kind, providers: scene.providers(*kind, key), holders, values, has_earlier_value, expiries }
     }
+}
+
+/// Returns the nodes that are known to have published a value.
+fn list_publishers(scene: &Scene, target: &SortTarget, query: Option<&Query>) -> Vec<PeerId> {
+    if target.kind != RecordKind::Value {
+        return Vec::new();
+    }
+    if scene.knows_all_nodes() {
+        return scene.demo.publishers(&target.key).iter().map(|index| scene.demo.nodes[*index].peer).collect();
+    }
+    let found = query.into_iter().flat_map(|query| query.origins.values()).map(|origin| origin.publisher);
+    let held = scene.state.records.find_value(&target.key).map(|record| record.publisher);
+    held.into_iter().chain(found).flatten().collect()
 }
 
 /// Of a node with the records of several providers, the last to expire counts.

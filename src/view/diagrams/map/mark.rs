@@ -153,7 +153,7 @@ impl Mark {
         match self {
             Self::ThisNode => ["you"; 2],
             Self::Holder => ["has the value", "has it"],
-            Self::ProviderHolder => ["points to a provider"; 2],
+            Self::ProviderHolder => ["points to a provider", "pointer"],
             Self::Provider => ["provides it"; 2],
             Self::Sent => ["was told, not confirmed", "was told"],
             Self::CutOffHolder => ["has it, but cut off", "cut-off copy"],

@@ -40,6 +40,8 @@ pub(super) struct Tree {
     /// The distance of the route's peer at each hop, or `None` if the map is not about a lookup.
     pub(super) route: Option<Vec<Distance>>,
     pub(super) own_copy: Option<Mark>,
+    /// The nodes that are known to have published the key's value. Only the chart labels them.
+    pub(super) publishers: Vec<PeerId>,
     /// Whether the map is below a lookup diagram. That diagram shows the key's name and hash, so the map omits them.
     pub(super) is_below_lookup: bool,
     /// Whether the heading is on a divider above the map.
@@ -126,6 +128,7 @@ impl Tree {
             id_width: 0,
             route: None,
             own_copy: None,
+            publishers: Vec::new(),
             is_below_lookup: false,
             has_divider: false,
             hides_route: false,
@@ -142,11 +145,16 @@ impl Tree {
         IdSpace::new(self.id_bits)
     }
 
-    /// Returns the left and right parts of the heading, worded to fit into `width` columns together.
-    pub(super) fn heading(&self, width: usize) -> (String, &'static str) {
+    /// Says which nodes are counted, and how many others are gone.
+    pub(super) fn full_scope(&self) -> String {
         let note = |count: usize, word: &str| if count > 0 { format!(", {count} {word}") } else { String::new() };
         let gone = note(self.gone_count - self.refused_count, "gone");
-        let scope = &format!("{}{gone}{}", self.scope, note(self.refused_count, "refused"));
+        format!("{}{gone}{}", self.scope, note(self.refused_count, "refused"))
+    }
+
+    /// Returns the left and right parts of the heading, worded to fit into `width` columns together.
+    pub(super) fn heading(&self, width: usize) -> (String, &'static str) {
+        let scope = &self.full_scope();
         let sorted = format!("{scope}, by hash");
         let rule = "matching bit goes right: closer →";
         let wordings = [(&sorted, rule), (scope, rule), (&sorted, "closer →"), (scope, "closer →")];

@@ -129,16 +129,6 @@ pub(super) fn run_line(scene: &Scene, run: &RangeInclusive<u16>) -> Line<'static
     Line::from(vec![Span::styled(words, theme.quiet), Span::styled(key_mark, theme.mark)])
 }
 
-pub(super) fn has_new_peer(scene: &Scene) -> bool {
-    let mut changes = scene.state.routing_changes.newest_first(scene.now, Some(HIGHLIGHT_DURATION));
-    changes.any(|(_, change)| matches!(change.change, Change::Inserted | Change::Evicted(_)))
-}
-
-/// Amber would mean that something waits.
-pub(super) fn new_peer_style(scene: &Scene) -> Style {
-    scene.theme.good.patch(scene.theme.badge)
-}
-
 /// Returns the column titles and one row per bucket for a routing table read from a peer.
 pub(crate) fn remote_lines(scene: &Scene, owner: &Position, buckets: &Buckets, width: u16) -> Vec<Line<'static>> {
     let table = Table { buckets, owner, is_own: false };
@@ -401,7 +391,8 @@ fn slots(scene: &Scene, layout: &TableLayout, bucket: Option<&Bucket>, cpl: u16)
             } else {
                 StatusLabel::for_remote_entry(scene, &entry.peer)
             };
-            Span::styled(label.glyph, if inserted.contains(&entry.peer) { new_peer_style(scene) } else { label.style })
+            let stress = if inserted.contains(&entry.peer) { scene.theme.strong } else { Style::new() };
+            Span::styled(label.glyph, label.style.patch(stress))
         })
         .collect();
     if let Some(bucket) = layout.named_bucket(cpl) {

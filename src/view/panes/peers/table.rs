@@ -5,7 +5,7 @@ use std::{ops::RangeInclusive, time::Duration};
 use ratatui::{layout::Rect, style::Style, text::Line};
 
 use super::addresses::{full_address, short_address};
-use crate::view::panes::queries::incoming;
+use crate::view::{diagrams::map::fit_name, panes::queries::incoming};
 use crate::{
     ui::{
         Pane, Row, Sort,
@@ -44,6 +44,8 @@ const PING_CHART_WIDTH: usize = 12;
 const MIN_DETAILED_WIDTH: u16 = 70;
 /// The minimum width of the table at which the hash column shows up to 16 bits instead of 12.
 const MIN_WIDTH_FOR_LONG_HASH: u16 = 50;
+/// In a narrower table, the bucket takes the place of the hash.
+const MIN_WIDTH_FOR_HASH: u16 = 24;
 const HASH_GROUP_WIDTH: usize = "0101 ".len();
 const MAX_CLAIMED_NAME_WIDTH: usize = 16;
 const BUCKET_WIDTH: usize = "pending".len();
@@ -78,14 +80,17 @@ pub(crate) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene, pane: Pane, r
     let has_addresses = !scene.hides.technical_data && (!is_demo || is_detailed);
     let recent_senders = incoming::recent_senders(scene);
 
-    let name_width = id_width(scene);
     let status_width = if is_detailed { "× unreachable".chars().count() } else { 1 };
     let (address_width, max_address_width) = address_widths(scene, &peers, is_detailed).into_inner();
-    let claimed_width = claimed_name_width(&peers);
+    // Without room for both, a peer's name takes the place of its ID.
+    let room = usize::from(area.width).saturating_sub(" ●  ".chars().count());
+    let has_one_column = id_width(scene) + 1 + claimed_name_width(&peers) > room;
+    let (name_width, claimed_width) =
+        if has_one_column { (room, 0) } else { (id_width(scene), claimed_name_width(&peers)) };
     let lacks_addresses = !has_addresses || (claimed_width > 0 && area.width < MIN_WIDTH_FOR_NAME_AND_ADDRESS);
     // Otherwise, the role stands before the short address, or after a demo node's agent.
-    let has_role_column = (if is_detailed { !is_demo } else { lacks_addresses })
-        && peers.iter().any(|peer| peer.other_role(scene.now).is_some());
+    let role_width = peers.iter().filter_map(|peer| peer.other_role(scene.now)).map(str::len).max();
+    let has_role_column = (if is_detailed { !is_demo } else { lacks_addresses }) && role_width.is_some();
     let max_hash_width = max_hash_width(area);
     // A narrow table in a demo has no address or agent column to fill the spare width, so the bucket column grows.
     let max_bucket_width = if is_demo && !is_detailed { usize::MAX } else { BUCKET_WIDTH };
@@ -114,12 +119,17 @@ pub(crate) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene, pane: Pane, r
             } else {
                 Style::new()
             };
-            Line::styled(names::id(scene, &row.id), style)
+            Line::styled(if has_one_column { fit_name(scene, &row.id, room) } else { names::id(scene, &row.id) }, style)
         })
         .with(name_column.width(claimed_width).only_if(claimed_width > 0), |row, _| row.peer?.name.clone())
-        .with(Column::text("role").width(ROLE_WIDTH).expendability(1).only_if(has_role_column), |row, _| {
-            row.peer?.other_role(scene.now).map(str::to_owned)
-        })
+        .with(
+            Column::text("role")
+                .width(role_width.unwrap_or(0))
+                .up_to(ROLE_WIDTH)
+                .expendability(1)
+                .only_if(has_role_column),
+            |row, _| row.peer?.other_role(scene.now).map(str::to_owned),
+        )
         .with(
             Column::text("ID").expendability(6).width(TAIL).up_to(TAIL + 1).only_if(is_demo && is_detailed),
             |row, _| quiet(short_id(&row.id)),
@@ -128,7 +138,7 @@ pub(crate) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene, pane: Pane, r
             demo.ids.map(|ids| bits::format_distance(ids, &state.peers.position(&row.id), &state.position))
         })
         .with(
-            Column::text("hash").expendability(1).width(9).up_to(max_hash_width).only_if(is_demo && demo.ids.is_none()),
+            Column::text("hash").expendability(2).width(9).up_to(max_hash_width).only_if(is_demo && demo.ids.is_none()),
             |row, width| {
                 let bit_count = to_u16((width + 1) / HASH_GROUP_WIDTH * 4);
                 Line::from(bits::with_shared_prefix(theme, &state.peers.position(&row.id), row.cpl, bit_count))
@@ -154,7 +164,7 @@ pub(crate) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene, pane: Pane, r
         )
         .with(
             Column::number("bucket")
-                .expendability(real_or_demo(scene, 4, 3))
+                .expendability(real_or_demo(scene, 4, if area.width < MIN_WIDTH_FOR_HASH { 1 } else { 3 }))
                 .sorts(sort, PeerColumn::Bucket)
                 .width(BUCKET_WIDTH)
                 .up_to(max_bucket_width)

@@ -2,7 +2,7 @@
 //! them. Time runs downward.
 //!
 //! ```text
-//! Found “bar” on bob.
+//! get foo → “bar”  on bob
 //!                     ╭───0───┴──1─╮
 //!                     ■            ●
 //!                    bob         @ you
@@ -12,34 +12,47 @@
 //!   GET_VALUE         ■◀───────────●  bob had “bar”          2.1 ms
 //! ```
 //!
-//! The engine's log says what has happened. `groups` and `arrows` put that into words, `fold` chooses the rows, and
-//! `rows` draws them. `room` decides whether a network gets the chart.
+//! The engine's log says what has happened. `groups` and `arrows` put that into words, `fold` or `feature` chooses the
+//! rows, and `rows` draws them. `room` decides whether a network gets the chart.
 
 mod arrows;
+mod block;
+mod feature;
 mod fold;
 mod groups;
 mod headline;
 mod join;
-mod room;
+mod referrals;
+pub(crate) mod room;
 mod rounds;
 mod rows;
+mod shaft;
 
 use std::collections::HashSet;
 
 use ratatui::layout::{Rect, Size};
 
-use self::{groups::Narrator, join::JoinChart, room::Room};
+use self::{
+    feature::{Feature, Omissions},
+    fold::{Log, Window},
+    groups::Narrator,
+    headline::Headline,
+    join::JoinChart,
+    room::Needs,
+    rows::Painter,
+};
 use super::figure::needs_lookup;
 use crate::{
     script::variables::RecordTarget,
-    ui::{ChartStatus, Script, Spotlight, lists::node_list::SortTarget},
+    ui::{ChartStatus, ClickTarget, Script, Spotlight, lists::node_list::SortTarget},
     view::{
         Scene,
-        diagrams::map::Leaves,
+        diagrams::map::{Extras, Leaves, Stature},
         widgets::{
             canvas::{Canvas, split_top, to_u16},
             figure::Figure,
             frame::Legend,
+            query_status::animate_if_running,
         },
     },
 };
@@ -47,6 +60,9 @@ use kadscope_engine::{
     dht::Kind,
     state::{Query, demo::LifecycleState},
 };
+
+/// A title and one request.
+const MIN_LOG_ROWS: usize = 2;
 
 pub(crate) struct Chart<'a>(Subject<'a>);
 
@@ -62,7 +78,32 @@ struct LogChart<'a> {
     query: Option<&'a Query>,
     /// The key that the tree is drawn around, unless that is this node.
     target: Option<SortTarget>,
-    room: Room,
+    needs: Needs,
+    /// The height without a long result.
+    usual_height: usize,
+}
+
+/// What the rows may tell.
+enum Story {
+    Log(Log),
+    Feature(Feature),
+}
+
+/// How the rows of the chart are divided.
+struct Parts<'a> {
+    headline: Headline<'a>,
+    stature: Stature,
+    story: Story,
+    story_height: usize,
+}
+
+impl Story {
+    fn window(&self, narrator: &Narrator, height: usize) -> (Window<'_>, Omissions) {
+        match self {
+            Self::Log(log) => (log.window(narrator, height), Omissions::default()),
+            Self::Feature(feature) => feature.window(height),
+        }
+    }
 }
 
 impl<'a> Chart<'a> {
@@ -72,7 +113,11 @@ impl<'a> Chart<'a> {
         if !scene.ui.asks_for_chart() || scene.hides.details || scene.demo.is_starting() {
             return None;
         }
+        let has_alternative = scene.ui.active_script()?.current_cue()?.spotlight.is_some();
         let scene = Scene { chart_size: Some(size), spotlight: Some(Spotlight::Queries), ..*scene };
+        if has_alternative && Needs::new(&scene).is_some_and(|needs| !needs.fits_without_counting(size)) {
+            return None;
+        }
         (!needs_lookup(&scene) && Chart::new(&scene, size).is_some()).then_some(scene)
     }
 
@@ -129,7 +174,8 @@ impl<'a> LogChart<'a> {
         if scene.chart_size.is_none() && scene.state.log_groups().next().is_none() {
             return None;
         }
-        Some(Self { scene, query, target, room: Room::new(size, scene)? })
+        let needs = Needs::new(scene).filter(|needs| needs.fits(size))?;
+        Some(Self { scene, query, target, needs, usual_height: size.height.into() })
     }
 
     fn narrator<'l>(&'l self, leaves: &'l Leaves<'l>) -> Narrator<'l> {
@@ -140,32 +186,78 @@ impl<'a> LogChart<'a> {
 
     /// Returns the tree. A stopped demo node is in it only while a visible row is about it.
     fn leaves(&self, area: Rect) -> Leaves<'a> {
-        let Self { scene, query, room, .. } = *self;
-        let size = Size::new(area.width, to_u16(room.fork_rows()));
-        let leaves = Leaves::new(scene, self.target.clone(), query, size, &HashSet::new());
+        let Self { scene, query, .. } = *self;
+        let with = |stopped: &HashSet<_>| Leaves::new(scene, self.target.clone(), query, area.width.into(), stopped);
+        let leaves = with(&HashSet::new());
         if scene.demo.count(LifecycleState::Stopped) == 0 {
             return leaves;
         }
-        let height = usize::from(area.height).saturating_sub(1 + leaves.height(room.extras(&leaves)));
-        let mut stopped = rows::visible_nodes(&self.narrator(&leaves), height);
+        let Parts { story, story_height, .. } = self.divide(&leaves, area);
+        let mut stopped = rows::list_nodes(&story.window(&self.narrator(&leaves), story_height).0);
         stopped.retain(|node| scene.is_stopped(node));
-        if stopped.is_empty() { leaves } else { Leaves::new(scene, self.target.clone(), query, size, &stopped) }
+        if stopped.is_empty() { leaves } else { with(&stopped) }
+    }
+
+    fn divide<'l>(&'l self, leaves: &'l Leaves<'l>, area: Rect) -> Parts<'l> {
+        let Self { scene, query, needs, usual_height, .. } = *self;
+        let extras = needs.extras(leaves, usual_height);
+        let least_height = 1 + usize::from(extras >= Extras::Heading);
+        let headline = Headline::new(scene, query, leaves, area.width.into(), least_height);
+        let height = usize::from(area.height).saturating_sub(headline.height());
+
+        let is_scrolled = scene.ui.chart_scroll().is_some();
+        let narrator = self.narrator(leaves);
+        let featured = headline.query.filter(|_| leaves.has_piles());
+        let feature = featured.map(|query| Feature::new(&narrator, query, height));
+        // The tree gives up further rows only for arrows that are not gray, and stays as it is while the user scrolls.
+        let essential_rows = feature.as_ref().map_or(MIN_LOG_ROWS, Feature::essential_rows);
+        let tree_rows = needs.rows_for_tree(usual_height - least_height).min(height.saturating_sub(essential_rows));
+        let stature = Stature { extras, fork_rows: tree_rows.saturating_sub(leaves.rows_beside_forks(extras)) };
+        // The last row says that there are later ones.
+        let story_height = height.saturating_sub(leaves.height(stature) + usize::from(is_scrolled));
+        let story = match feature {
+            Some(feature) if !is_scrolled => Story::Feature(feature),
+            _ => Story::Log(Log::new(&narrator, story_height)),
+        };
+        Parts { headline, stature, story, story_height }
     }
 
     fn draw(self, canvas: &mut Canvas, area: Rect) -> Legend {
-        let Self { scene, query, room, .. } = self;
+        let Scene { state, theme, .. } = *self.scene;
         let leaves = self.leaves(area);
-        let extras = room.extras(&leaves);
-        let rest = canvas.write_above(area, headline::lines(scene, query, &leaves, extras, area.width.into()));
-
+        let Parts { headline, stature, story, story_height } = self.divide(&leaves, area);
+        let (top, rest) = split_top(area, to_u16(headline.height()));
         let width = to_u16(leaves.width());
         let centered = Rect { x: rest.x + (rest.width - width) / 2, width, ..rest };
-        let (top, bottom) = split_top(centered, to_u16(leaves.height(extras)));
-        let scroll_limit = rows::draw(canvas, bottom, &self.narrator(&leaves));
-        canvas.drawn.chart = ChartStatus::Shown { scroll_limit };
+        let (tree_area, rest) = split_top(centered, to_u16(leaves.height(stature)));
+        let (rows_area, last_row) = split_top(rest, to_u16(story_height));
 
-        let legend = leaves.draw(canvas, top, extras);
-        if leaves.has_piles() { rows::legend(scene).drawn_in(canvas, bottom).merged(legend) } else { legend }
+        let (window, mut omissions) = story.window(&self.narrator(&leaves), story_height);
+        let mut painter = Painter::new(self.scene, &leaves, width.into());
+        let mut pieces = painter.compose(&window);
+        match &story {
+            Story::Log(log) => painter.draw_later_note(canvas, last_row, &log.later, &window),
+            Story::Feature(feature) if !painter.count_hidden(&feature.main, &window, &mut pieces) => {
+                omissions.shown = Some(feature.count_shown(&window));
+            }
+            Story::Feature(_) => {}
+        }
+        painter.draw(canvas, rows_area, &window, pieces);
+        if let Some(query) = headline.query {
+            canvas.add_click_target(top, ClickTarget::Lookup(query.id, None));
+        }
+        canvas.write_lines(top, headline.lines(&omissions));
+        canvas.drawn.chart = ChartStatus::Shown { scroll_limit: window.scroll_limit };
+        if let Some(query) = state.queries.running().find(|query| !query.is_routine()) {
+            animate_if_running(canvas, self.scene, query);
+        }
+
+        let chain = window.chain();
+        let mut legend = Legend::default();
+        if let Some(end) = chain.last() {
+            legend.push(shaft::HEAVY, theme.accent, format!("path to {}", leaves.name(end)));
+        }
+        legend.drawn_in(canvas, rows_area).merged(leaves.draw(canvas, tree_area, stature, chain))
     }
 }
 

@@ -148,14 +148,13 @@ fn write_asset(name: &str, content: &str) {
     fs::write(path, content).unwrap_or_else(|error| panic!("failed to write {name}: {error}"));
 }
 
-/// The README's three commands, with the Queries pane zoomed. The image is then narrow enough to be read.
+/// The README's three commands, as a window of 120x30 shows them.
 #[test]
 #[ignore = "writes to assets/"]
 fn readme_animation() {
-    let mut demo = Explorer::start_demo("200 --k 4 --latency 120ms", 110, 45);
+    let mut demo = Explorer::start_demo("200 --k 4 --latency 120ms", 120, 30);
     let mut animation = Animation::default();
     animation.push(demo.settled_screenshot(), Duration::from_millis(900));
-    demo.press(&format!("{F4}{F4}:"), "\n╭ F4 Queries");
 
     demo.film_typing(&mut animation, "put color blue");
     demo.film_lookup(&mut animation, "✓ put color:");
@@ -167,7 +166,7 @@ fn readme_animation() {
 
     demo.film_typing(&mut animation, "get color");
     demo.film_lookup(&mut animation, "blue (found");
-    demo.session.wait_for("n0: put color = blue");
+    demo.session.wait_until_hidden("in flight");
     animation.push(demo.settled_screenshot(), Duration::from_secs(3));
     demo.quit();
 

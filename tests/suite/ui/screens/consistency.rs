@@ -357,7 +357,7 @@ async fn result_names_the_record_that_was_probably_meant() {
 #[tokio::test(flavor = "multi_thread")]
 async fn hashed_key_is_shown_as_typed() {
     let screen = to_world(&network_after(&["providers hash:film"]).await).screen(120, 36);
-    assert_shows(line_with(&screen, "││ ✗"), "providers hash:film");
+    assert_shows(&screen, "││ providers hash:film → none known");
 }
 
 mod slow {

@@ -16,13 +16,17 @@ fn scene_and_window_decide_the_figure() {
     use Figure::{Absent, Chart, Idle, Lesson, Lookup, Selection, Table, Timeline};
 
     let demo = || after_get(demo_network_with_k(200, 4));
+    let mut of_2000 = demo_network_with_k(200, 4);
+    of_2000.grow_demo_network(2_000);
     let rows: [(&str, World, [Figure; SIZES.len()]); _] = [
         ("a demo before its first query", demo_network_with_k(200, 4), [Absent, Idle, Idle, Idle, Idle]),
-        ("a demo", demo(), [Absent, Lookup, Lookup, Lookup, Chart]),
+        ("a demo", demo(), [Absent, Lookup, Chart, Chart, Chart]),
+        ("a demo of 2,000", after_get(of_2000), [Absent, Lookup, Lookup, Chart, Chart]),
+        ("a demo with k = 8", after_get(demo_network_with_k(200, 8)), [Absent, Lookup, Lookup, Chart, Chart]),
         ("a demo with k = 20", after_get(demo_network_with_k(200, 20)), [Absent, Lookup, Lookup, Lookup, Lookup]),
         ("two nodes", after_get(with_peers(1)), [Absent, Chart, Chart, Chart, Chart]),
-        ("five nodes", after_get(with_peers(4)), [Absent, Lookup, Lookup, Chart, Chart]),
-        ("eight nodes", after_get(with_peers(7)), [Absent, Lookup, Lookup, Lookup, Chart]),
+        ("five nodes", after_get(with_peers(4)), [Absent, Lookup, Chart, Chart, Chart]),
+        ("eight nodes", after_get(with_peers(7)), [Absent, Lookup, Lookup, Chart, Chart]),
         ("F4", demo().with_pane(Pane::Queries), [Lookup; _]),
         ("F6", demo().with_pane(Pane::Nodes), [Absent; _]),
         (

@@ -132,7 +132,7 @@ async fn renewed_announcement_is_no_change() {
     play_all(&mut network, &["alice: providers film", "later", "bob: provide film"]).await;
     let mut world = network.members["alice"].live();
     world.now = world.now.after(world.state.session.record_ttl).before(Duration::from_secs(240));
-    assert_shows(&draw(&world).text(), "Provided by ");
+    assert_shows(&draw(&world).text(), "→ provided by ");
 }
 
 #[tokio::test]

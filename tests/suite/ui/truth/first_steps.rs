@@ -62,7 +62,7 @@ async fn provider_is_told_why_no_peer_names_it() {
     demo.run_ok("providers film").await;
     let advice = "Peers do not name you to yourself. To see their records, type `be far:1`";
     assert_shows(&unwrapped(&lookup(&demo)), advice);
-    assert_shows(&world_of(&demo).after(Action::Explain).screen(120, 30), "The content stays on the provider");
+    assert_shows(&world_of(&demo).after(Action::Explain).screen(160, 45), "The content stays on the provider");
 
     let bob = NodeHarness::start().await;
     let mut alice = NodeHarness::join(&[&bob], |_| {}).await;

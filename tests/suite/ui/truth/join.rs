@@ -31,11 +31,13 @@ async fn rows_of_a_join_add_up_and_stay_as_they_were() {
         network.play(step).await;
     }
 
-    for size in [(120, 30), (160, 45), (200, 55)] {
-        let chart = chart(&network, size);
-        let counts = request_counts(&chart);
-        assert_eq!(counts[0], counts[1..].iter().sum::<usize>(), "{chart}");
-        assert_shows(&chart, "bucket #0");
+    let wide = chart(&network, (200, 55));
+    let counts = request_counts(&wide);
+    assert_eq!(counts[0], counts[1..].iter().sum::<usize>(), "{wide}");
+
+    for size in [(80, 30), (120, 30)] {
+        assert_shows(&chart(&network, size), "Joined: 6 peers in your table");
+        assert_shows(&chart(&network, size), " #0 ●◀");
     }
 
     let before = chart(&network, (160, 45));

@@ -258,8 +258,9 @@ async fn caption_gets_the_chart_where_it_fits_below_the_longest_one() {
     assert!(!has_chart(&["#! show chart", "quiz holders How many?"], (120, 30)));
 
     let long_caption = format!("# {}", "Look closely. ".repeat(100));
-    for later in [&[long_caption.as_str(), "#! show chart", "#! slide"][..], &["spawn 1000"]] {
-        assert!(!has_chart(&[&slide[..], later].concat(), (120, 30)), "{later:?}");
+    assert!(has_chart(&slide, (80, 24)));
+    for later in [&[long_caption.as_str(), "#! show chart", "#! slide"][..], &["spawn 100000"]] {
+        assert!(!has_chart(&[&slide[..], later].concat(), (80, 24)), "{later:?}");
     }
 }
 

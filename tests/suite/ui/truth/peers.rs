@@ -215,7 +215,7 @@ async fn lost_bootstrap_peer_is_kept_and_has_a_row() {
 
     let world = world_of(&alice);
     assert_shows(&list(&world, &Listing::Changes(ChangeFilter { period: None, peer: None })), "but kept in bucket");
-    assert_shows(line_with(&draw(&world).pane_text(Pane::Queries), "became unreachable"), "←");
+    assert_shows(line_with(&draw(&world).pane_text(Pane::Queries), "became unreachable"), "×");
 }
 
 #[tokio::test]

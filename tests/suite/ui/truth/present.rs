@@ -58,10 +58,10 @@ async fn outgrow(command: &str, kind: RecordKind, exit: &str) -> Network {
 async fn leaves_say_who_knows_of_a_provider_now() {
     let network = outgrow("alice: provide film", RecordKind::Provider, "quit bob").await;
     let world = alice_in(&network, 20);
-    for (width, height) in [(120, 30)] {
+    for (width, height) in [(80, 24), (120, 30)] {
         let frame = world.draw(width, height, &Theme::color());
         assert_eq!(NEWCOMERS.map(|name| frame.leaf_mark(name)), ["▣"; 3]);
-        assert_eq!(frame.leaf_mark("bob"), "×");
+        assert_shows(&frame.pane_text(Pane::Queries), "bob left");
     }
     assert_shows(&world.with_pane(Pane::Nodes).screen(120, 30), "sent to all 3 known peers.");
 }

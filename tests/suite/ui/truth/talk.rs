@@ -97,9 +97,9 @@ async fn watch_repairs_an_own_copy_but_fetches_no_other() {
     await_text(&network, reader, "A newer value of “color” is on").await;
     await_text(&network, reader, "; get color reads it.").await;
     assert!(network.members[reader].live().state.records.is_empty());
-    assert_shows(&queries(&network, reader), "← color changed ");
+    assert_shows(&queries(&network, reader), "color changed ");
     network.play(&format!("{reader}: get color")).await;
-    assert_shows(&queries(&network, reader), "← color changed to green");
+    assert_shows(&queries(&network, reader), "color changed to green");
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 1)]

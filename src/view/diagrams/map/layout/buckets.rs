@@ -5,7 +5,7 @@
 //!            106   ╭─1─┴─0──╮
 //!            ⣿⣿⣿   ⣤⣤⣤      │
 //! bucket     #0    #1     @ you
-//! your table ●●●●  ●●··     │
+//! your table ●●●●  ●●··
 //! ```
 
 use std::{collections::BTreeMap, ops::Range};
@@ -17,15 +17,17 @@ use super::{
     drawing::Drawing,
     forks,
     grid::Grid,
-    labels, pile,
+    labels,
+    lanes::{Extras, Stature},
+    pile,
     widths::{LaneCount, Widths},
 };
 use crate::view::{Theme, diagrams::map::tree::Tree, widgets::text};
 
-const LEAST: Widths = Widths { left: 14, leaf: 8, pile: 5, right: 22 };
+const LEAST: Widths = Widths { left: 6, leaf: 8, pile: 5, right: 22 };
 /// The rows of the buckets' numbers and of their slots.
 const LABEL_ROWS: usize = 2;
-const SLOTS_TITLE: &str = "your table ";
+const SLOTS_TITLE: &str = "your table";
 const MAX_NAMED_NODES: usize = 4;
 /// More slots are written as a number.
 const MAX_DRAWN_SLOTS: usize = 8;
@@ -46,19 +48,18 @@ pub(in crate::view::diagrams::map) struct BucketLanes {
 }
 
 impl BucketLanes {
-    /// Gives each bucket a lane, as far as `width` columns and `height` rows allow.
-    pub(in crate::view::diagrams::map) fn new(tree: &Tree, k: usize, width: usize, height: usize) -> Self {
+    /// Gives each bucket a lane, as far as `width` allows.
+    pub(in crate::view::diagrams::map) fn new(tree: &Tree, k: usize, width: usize) -> Self {
         let count = |piles: usize| LaneCount { leaves: 1, piles };
         let most = (1..width).take_while(|piles| LEAST.total(count(*piles)) <= width).count();
-        let columns = columns::choose_buckets(tree, most.min(height.saturating_sub(LABEL_ROWS + 2)));
+        let columns = columns::choose_buckets(tree, most);
         let count = count(columns.len() - 1);
 
         let names: Option<Vec<String>> = columns.iter().map(|column| list_nodes(tree, column)).collect();
         let for_names = names.and_then(|names| names.iter().map(|names| text::width(names) + 2).max());
         let for_slots = if k <= MAX_DRAWN_SLOTS { k + 2 } else { "20/20".len() + 2 };
         let pitches = for_names.into_iter().chain([for_slots, 0]).map(|pitch| pitch.max(LEAST.pile + 1));
-        let mut wider =
-            pitches.map(|pile| Widths { pile, left: LEAST.left.max(SLOTS_TITLE.len() + pile / 2), ..LEAST });
+        let mut wider = pitches.map(|pile| Widths { pile, left: LEAST.left.max(pile / 2), ..LEAST });
         let widths = wider.find(|widths| widths.total(count) <= width).unwrap_or(LEAST).grow(count, 0, width);
 
         let mut spans = Vec::new();
@@ -83,24 +84,24 @@ impl BucketLanes {
         buckets.iter().rposition(|column| *column.cpls.start() <= cpl).unwrap_or(0)
     }
 
-    fn grid<'a>(&self, tree: &'a Tree, has_heading: bool, theme: &'a Theme) -> Grid<'a> {
+    fn grid<'a>(&self, tree: &'a Tree, stature: Stature, theme: &'a Theme) -> Grid<'a> {
         let mut grid = Grid::for_lanes(tree, theme, self.width, self.columns.clone(), self.spans.clone());
-        grid.stand_on_ground(has_heading.into(), 1);
+        grid.stand_on_ground(usize::from(stature.extras >= Extras::Heading), 1, stature.fork_rows);
         grid
     }
 
-    pub(in crate::view::diagrams::map) fn height(&self, tree: &Tree, has_heading: bool, theme: &Theme) -> usize {
-        self.grid(tree, has_heading, theme).ground + LABEL_ROWS
+    pub(in crate::view::diagrams::map) fn height(&self, tree: &Tree, stature: Stature, theme: &Theme) -> usize {
+        self.grid(tree, stature, theme).ground + LABEL_ROWS
     }
 
     pub(in crate::view::diagrams::map) fn arrange(
         &self,
         tree: &Tree,
         slots: &Slots,
-        has_heading: bool,
+        stature: Stature,
         theme: &Theme,
     ) -> Drawing {
-        let grid = self.grid(tree, has_heading, theme);
+        let grid = self.grid(tree, stature, theme);
         let mut drawing = Drawing::default();
         let tops: Vec<usize> =
             (0..grid.columns.len()).map(|index| self.draw_column(&mut drawing, &grid, index)).collect();
@@ -112,13 +113,18 @@ impl BucketLanes {
             drawing.legend = super::legend(&drawing, &grid);
         }
 
-        drawing.put(0, grid.ground, Span::styled("bucket", theme.quiet));
-        drawing.put(0, grid.ground + 1, Span::styled(SLOTS_TITLE.trim_end(), theme.quiet));
         for index in 0..grid.columns.len() - 1 {
             draw_bucket(&mut drawing, &grid, index, slots);
         }
+        if drawing.is_free(&(0..SLOTS_TITLE.len() + 1), grid.ground + 1) {
+            drawing.put(0, grid.ground, Span::styled("bucket", theme.quiet));
+            drawing.put(0, grid.ground + 1, Span::styled(SLOTS_TITLE, theme.quiet));
+        } else {
+            let x = drawing.end_of_row(grid.ground + 1) + 1;
+            drawing.put(x, grid.ground + 1, Span::styled(format!("◂ {SLOTS_TITLE}"), theme.quiet));
+        }
         labels::draw_trunk_label(&mut drawing, &grid);
-        if has_heading {
+        if grid.top > 0 {
             labels::draw_heading(&mut drawing, &grid);
         }
         drawing
@@ -131,7 +137,6 @@ impl BucketLanes {
         let words = match column.shape {
             Shape::Center => {
                 drawing.put_centered(grid, index, ground, Span::styled(" @ you ", theme.accent.patch(theme.badge)));
-                drawing.put(grid.stem_x(index), ground + 1, Span::styled("│", theme.accent));
                 return ground;
             }
             Shape::Empty => {

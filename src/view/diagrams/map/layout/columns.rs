@@ -79,6 +79,8 @@ pub(super) struct Fork {
     pub(super) split: usize,
     /// The number of forks above it.
     pub(super) depth: usize,
+    /// Whether the forks below it share its row, so that each of its columns hangs from it.
+    pub(super) is_comb: bool,
 }
 
 impl Column {
@@ -211,7 +213,7 @@ pub(super) fn find_forks(columns: &[Column]) -> Vec<Fork> {
     while let Some((range, depth)) = pending.pop() {
         if let Some(split) = (range.start + 1..range.end).min_by_key(|index| depths[index - 1]) {
             pending.extend([(range.start..split, depth + 1), (split..range.end, depth + 1)]);
-            forks.push(Fork { columns: range, split, depth });
+            forks.push(Fork { columns: range, split, depth, is_comb: false });
         }
     }
     forks
@@ -219,7 +221,7 @@ pub(super) fn find_forks(columns: &[Column]) -> Vec<Fork> {
 
 /// Returns the depth of the lowest fork above each column.
 pub(super) fn fork_depths(forks: &[Fork]) -> Vec<usize> {
-    let mut depths = vec![0; forks.len() + 1];
+    let mut depths = vec![0; forks.first().map_or(1, |first| first.columns.end)];
     for fork in forks {
         depths[fork.columns.clone()].fill(fork.depth);
     }
@@ -277,45 +279,39 @@ pub(super) fn choose(tree: &Tree, width: usize, height: usize) -> Vec<Column> {
     plan.columns()
 }
 
-/// Divides the tree of the chart into lanes that fit into `width` cells. Only the leaves of a small network and of the
-/// k closest may exceed `height`.
-pub(super) fn choose_lanes(tree: &Tree, width: usize, height: usize) -> Vec<Column> {
+/// Divides the tree of the chart into lanes that fit into `width` cells.
+pub(super) fn choose_lanes(tree: &Tree, width: usize) -> Vec<Column> {
     let parts = smallest_parts(tree);
-    let fits = |widths: Widths, height: usize| {
-        move |plan: &Plan| {
-            let columns = plan.columns();
-            widths.total(count_lanes(tree, &columns)) <= width && min_height(tree, &columns) <= height
-        }
-    };
-    let mut plan = Plan { tree, parts: parts.clone(), cuts: BTreeSet::new(), shows_gaps: false, width, height };
+    let fits = |widths: Widths| move |plan: &Plan| widths.total(count_lanes(tree, &plan.columns())) <= width;
+    let mut plan =
+        Plan { tree, parts: parts.clone(), cuts: BTreeSet::new(), shows_gaps: false, width, height: usize::MAX };
     let are_leaves = |range: Range<usize>| parts[range].iter().all(|part| part.shape == Shape::Leaf);
     let is_small = parts.len() <= MAX_NAMED_LEAVES && are_leaves(0..parts.len());
-    if is_small && plan.try_cuts_if(1..parts.len(), fits(Widths::LEAST, usize::MAX)) {
+    if is_small && plan.try_cuts_if(1..parts.len(), fits(Widths::LEAST)) {
         return plan.columns();
     }
 
-    let least = Widths::beside_piles(tree.id_width);
+    let fits_at_all = fits(Widths::beside_piles(tree.id_width));
     let closest: Vec<usize> = (0..parts.len()).filter(|index| parts[*index].has_any_closest(tree)).collect();
     for index in closest.iter().rev() {
-        plan.try_cuts_if([*index, index + 1], fits(least, usize::MAX));
+        plan.try_cuts_if([*index, index + 1], fits_at_all);
     }
-    let height = height.max(min_height(tree, &plan.columns()));
     let branch_cuts: Vec<usize> = (1..parts.len()).filter(|cut| parts[cut - 1].cpls != parts[*cut].cpls).collect();
     for cut in &branch_cuts {
-        plan.try_cuts_if([*cut], fits(least, height));
+        plan.try_cuts_if([*cut], fits_at_all);
     }
     // The nodes that are skipped among the k closest, such as stopped ones.
-    plan.try_cuts_if(closest.first().map_or_default(|first| *first..parts.len()), fits(least, height));
+    plan.try_cuts_if(closest.first().map_or_default(|first| *first..parts.len()), fits_at_all);
 
     // A pile of two takes as many lanes as two leaves if this node is one of them.
     if let Some(own) = parts.iter().position(|part| part.has_this_node(tree)) {
         let piles = count_lanes(tree, &plan.columns()).piles;
         let has_fewer_piles = |plan: &Plan| count_lanes(tree, &plan.columns()).piles < piles;
-        plan.try_cuts_if([own, own + 1], |plan| has_fewer_piles(plan) && fits(least, height)(plan));
+        plan.try_cuts_if([own, own + 1], |plan| has_fewer_piles(plan) && fits_at_all(plan));
     }
     let mut end = parts.len();
     for start in branch_cuts.into_iter().rev().chain([0]) {
-        if !(are_leaves(start..end) && plan.try_cuts_if(start..=end, fits(Widths::COMFORTABLE, height))) {
+        if !(are_leaves(start..end) && plan.try_cuts_if(start..=end, fits(Widths::COMFORTABLE))) {
             break;
         }
         end = start;

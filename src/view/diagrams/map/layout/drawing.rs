@@ -1,4 +1,4 @@
-//! The result of a layout: pieces of text that never overlap, positioned relative to the map's top left corner.
+//! The result of a layout: pieces of text, positioned relative to the map's top left corner.
 
 use std::{collections::BTreeSet, ops::Range};
 

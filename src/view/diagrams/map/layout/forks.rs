@@ -16,6 +16,10 @@ pub(super) fn draw(drawing: &mut Drawing, grid: &Grid, tops: &[usize]) {
     for fork in &grid.forks {
         let y = grid.fork_y(fork.depth);
         let x = fork_x(grid, fork);
+        if fork.is_comb {
+            draw_comb(drawing, grid, fork, tops);
+            continue;
+        }
         drawing.put(x, y, Span::styled("┴", line_style(grid, &fork.columns)));
 
         for (side, corner) in [(fork.columns.start..fork.split, "╭"), (fork.split..fork.columns.end, "╮")] {
@@ -27,15 +31,37 @@ pub(super) fn draw(drawing: &mut Drawing, grid: &Grid, tops: &[usize]) {
             let cells = x.min(end_x) + 1..x.max(end_x);
             draw_edge(drawing, grid, fork, &side, cells, y);
             drawing.put(end_x, y, Span::styled(corner, style));
-
-            // The key and empty levels are places in the keyspace rather than nodes, so their stems are dashed.
-            let is_key = grid.columns[side.start].shape == Shape::Center && grid.tree.is_around_key();
-            let is_empty_level = side.len() == 1 && grid.columns[side.start].shape == Shape::Empty;
-            let is_place = is_key || is_empty_level;
-            for stem_y in y + 1..end_y {
-                drawing.put(end_x, stem_y, Span::styled(if is_place { "╎" } else { "│" }, style));
-            }
+            draw_stem(drawing, grid, &side, end_x, y + 1..end_y);
         }
+    }
+}
+
+/// Draws one line from which all columns of a fork hang. It has no bits, because it stands for several forks.
+fn draw_comb(drawing: &mut Drawing, grid: &Grid, fork: &Fork, tops: &[usize]) {
+    let y = grid.fork_y(fork.depth);
+    let stems: Vec<usize> = fork.columns.clone().map(|index| grid.stem_x(index)).collect();
+    let (first, last) = (stems[0], stems[stems.len() - 1]);
+    let glyph = |x: usize| match x {
+        _ if x == first => '╭',
+        _ if x == last => '╮',
+        _ if x == fork_x(grid, fork) => '┴',
+        _ if stems.contains(&x) => '┬',
+        _ => '─',
+    };
+    let line: String = (first..=last).map(glyph).collect();
+    drawing.put(first, y, Span::styled(line, line_style(grid, &fork.columns)));
+    for (index, x) in fork.columns.clone().zip(&stems) {
+        draw_stem(drawing, grid, &(index..index + 1), *x, y + 1..tops[index]);
+    }
+}
+
+fn draw_stem(drawing: &mut Drawing, grid: &Grid, side: &Range<usize>, x: usize, rows: Range<usize>) {
+    // The key and empty levels are places in the keyspace rather than nodes, so their stems are dashed.
+    let is_key = grid.columns[side.start].shape == Shape::Center && grid.tree.is_around_key();
+    let is_empty_level = side.len() == 1 && grid.columns[side.start].shape == Shape::Empty;
+    let glyph = if is_key || is_empty_level { "╎" } else { "│" };
+    for y in rows {
+        drawing.put(x, y, Span::styled(glyph, line_style(grid, side)));
     }
 }
 
@@ -44,10 +70,15 @@ pub(super) fn draw_side_stem(drawing: &mut Drawing, grid: &Grid, index: usize, x
     let style = line_style(grid, &(index..index + 1));
     let stem_x = grid.stem_x(index);
     let y = grid.fork_y_of(index);
-    let line = "─".repeat(x.abs_diff(stem_x) - 1);
-    let line = if x < stem_x { format!("╭{line}┬") } else { format!("┬{line}╮") };
-    drawing.take(stem_x..stem_x + 1, y);
-    drawing.put(x.min(stem_x), y, Span::styled(line, style));
+    let has_stem_inside =
+        |fork: &&Fork| (grid.stem_x(fork.columns.start)..grid.stem_x(fork.columns.end - 1)).contains(&x);
+    if let Some(comb) = grid.forks.iter().filter(|fork| fork.is_comb).find(has_stem_inside) {
+        drawing.put(x, y, Span::styled("┬", line_style(grid, &comb.columns)));
+    } else {
+        let line = "─".repeat(x.abs_diff(stem_x) - 1);
+        let line = if x < stem_x { format!("╭{line}┬") } else { format!("┬{line}╮") };
+        drawing.put(x.min(stem_x), y, Span::styled(line, style));
+    }
     for stem_y in y + 1..grid.ground - 1 {
         drawing.put(x, stem_y, Span::styled("│", style));
     }
@@ -73,14 +104,7 @@ fn line_style(grid: &Grid, columns: &Range<usize>) -> Style {
 /// Draws the horizontal line from a fork to one of its sides.
 fn draw_edge(drawing: &mut Drawing, grid: &Grid, fork: &Fork, side: &Range<usize>, cells: Range<usize>, y: usize) {
     let label = edge_label(grid, fork, side);
-    // Dots between the bits show that the line passes several levels.
-    let mut glyphs = label.chars().map(String::from).collect::<Vec<_>>();
-    let mut label = glyphs.join("·").replace("·…", "…");
-    while text::width(&label) > cells.len() && glyphs.len() > 1 {
-        glyphs.pop();
-        label = glyphs.join("·") + "…";
-    }
-    let label = label.chars().take(cells.len()).collect::<String>();
+    let label = text::truncate(&label, cells.len());
     let line_style = line_style(grid, side);
     // The first bit on the right side is bold, because it matches the center and makes that side the closer one. Later
     // bits are bold only on the trunk, where they are sure to match too.

@@ -17,7 +17,7 @@ use ratatui::{style::Style, text::Span};
 use super::{
     MIN_SIZE, Room,
     columns::{self, Column, Fork, Shape},
-    scale::Scale,
+    scale::{STEPS_PER_CELL, Scale},
 };
 use crate::view::{
     Charset, Theme,
@@ -169,8 +169,20 @@ impl<'a> Grid<'a> {
         Self { spans, has_lifelines: true, ..Self::with_columns(tree, theme, width, columns, &RowBudget::default()) }
     }
 
-    /// Makes the tree as low as its forks allow, and scales the piles to that height.
-    pub(super) fn stand_on_ground(&mut self, top: usize, step: usize) {
+    /// Makes the tree as low as its forks allow, and scales the piles to that height. The deepest forks share a row as
+    /// far as `max_rows` requires.
+    pub(super) fn stand_on_ground(&mut self, top: usize, step: usize, max_rows: usize) {
+        let deepest = self.depths.iter().copied().max().unwrap_or(0);
+        for depth in (1..deepest).rev() {
+            if self.needed_rows(FLAT, step) <= max_rows {
+                break;
+            }
+            self.forks.retain(|fork| fork.depth <= depth);
+            for fork in &mut self.forks {
+                fork.is_comb = fork.depth == depth && fork.columns.len() > 2;
+            }
+            self.depths = columns::fork_depths(&self.forks);
+        }
         let rows = self.needed_rows(FLAT, step) + step - 1;
         self.top = top;
         self.ground = top + rows;
@@ -282,7 +294,8 @@ impl<'a> Grid<'a> {
         };
         let mut kinds: Vec<Vec<Scale>> = vec![glyph_scales(2).chain(glyph_scales(1)).collect()];
         if self.theme.charset == Charset::Unicode {
-            kinds.push((MIN_BRAILLE_WIDTH..=width).map(|width| Scale::Braille { width }).collect());
+            let widths = MIN_BRAILLE_WIDTH.min(width)..=width;
+            kinds.push(widths.map(|width| Scale::Braille { width, per_dot: 1 }).collect());
         }
 
         for scales in kinds {
@@ -295,7 +308,11 @@ impl<'a> Grid<'a> {
 
         let step = if steps.contains(&2) && self.needed_rows(FLAT, 2) <= rows { 2 } else { 1 };
         let per_row = |index: usize| self.columns[index].count.div_ceil(rows - self.depths[index] * step - 2);
-        (Scale::Bars { per_row: self.piles().map(per_row).max().unwrap_or(1) }, step)
+        let per_row = self.piles().map(per_row).max().unwrap_or(1);
+        if self.has_lifelines && self.theme.charset == Charset::Unicode {
+            return (Scale::Braille { width, per_dot: per_row.div_ceil(width * STEPS_PER_CELL) }, step);
+        }
+        (Scale::Bars { per_row }, step)
     }
 
     fn needed_rows(&self, scale: Scale, step: usize) -> usize {
@@ -344,7 +361,7 @@ impl<'a> Grid<'a> {
 
     /// Returns where something of this width starts if it is centered on a column.
     pub(super) fn centered(&self, index: usize, width: usize) -> usize {
-        self.spans[index].start + self.spans[index].len().saturating_sub(width) / 2
+        (self.spans[index].start + self.spans[index].end).saturating_sub(width) / 2
     }
 
     pub(super) fn fork_y(&self, depth: usize) -> usize {

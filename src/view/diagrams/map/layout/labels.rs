@@ -44,6 +44,11 @@ pub(super) fn plan_bracket(grid: &Grid) -> Option<PlannedBracket> {
         return Some(PlannedBracket { x: cells.start, line: Line::styled(format_bracket(label, cells.len()), style) });
     }
 
+    if text::width(&bracket.subject) + 2 <= cells.len() {
+        let tight = format!("╰{:─^1$}╯", bracket.subject, cells.len() - 2);
+        return Some(PlannedBracket { x: cells.start, line: Line::styled(tight, style) });
+    }
+
     // No label fits inside the bracket. Shortening the label would lose a qualifier such as "running" in
     // "4 closest running", so put it beside the bracket, on the side that has more room.
     let bare = format_bracket("", cells.len());

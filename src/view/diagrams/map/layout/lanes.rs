@@ -9,12 +9,9 @@
 //! @ you         ◆ key
 //! ```
 
-use std::ops::Range;
+use std::ops::{Range, RangeInclusive};
 
-use ratatui::{
-    layout::Size,
-    text::{Line, Span},
-};
+use ratatui::text::{Line, Span};
 
 use super::{
     columns::{self, Column, Shape},
@@ -22,11 +19,13 @@ use super::{
     forks,
     grid::{Grid, LeafRow},
     labels, leaf, pile,
+    ruler::{self, Tick},
     widths::{LaneCount, Widths},
 };
 use crate::view::{
     Theme,
     diagrams::map::{mark::Mark, tree::Tree},
+    widgets::text,
 };
 use kadscope_engine::dht::{Distance, PeerId};
 
@@ -37,6 +36,7 @@ const MIN_KEY_WIDTH: usize = 9;
 const MIN_NAME_WIDTH: usize = 7;
 const MAX_NAME_WIDTH: usize = 16;
 const DIRECTION: &str = "closer →";
+const PUBLISHER: &str = "publisher";
 
 #[derive(Clone, Debug)]
 pub(crate) struct Lane {
@@ -44,6 +44,8 @@ pub(crate) struct Lane {
     pub(crate) node: Option<PeerId>,
     span: Range<usize>,
     column: usize,
+    /// The bits that its nodes have in common with the center.
+    cpls: RangeInclusive<u16>,
 }
 
 impl Lane {
@@ -57,10 +59,24 @@ impl Lane {
 pub(crate) enum Extras {
     None,
     Heading,
-    /// Each leaf also has the start of its hash.
+    /// In a tree without piles, each leaf also has the start of its hash.
     Bits,
     /// There is also a row between two forks.
     Tall,
+}
+
+/// How high the tree is drawn.
+#[derive(Clone, Copy)]
+pub(crate) struct Stature {
+    pub(crate) extras: Extras,
+    /// The most rows from the first fork to the ground.
+    pub(crate) fork_rows: usize,
+}
+
+impl From<Extras> for Stature {
+    fn from(extras: Extras) -> Self {
+        Self { extras, fork_rows: usize::MAX }
+    }
 }
 
 pub(in crate::view::diagrams::map) struct LeafLabel {
@@ -97,29 +113,35 @@ pub(in crate::view::diagrams::map) struct Lanes {
 }
 
 impl Lanes {
-    /// Divides a tree into lanes that fit into the width of `size`, and as far as possible into its height above the
-    /// ground. If this node is in a pile, it is taken out of `tree`.
-    pub(crate) fn new(tree: &mut Tree, own: PeerId, size: Size, details: LeafDetails) -> Self {
-        let width = usize::from(size.width);
-        let mut columns = columns::choose_lanes(tree, width, size.height.into());
+    /// Divides a tree into lanes that fit into `width`. If this node is in a pile, it is taken out of `tree`.
+    pub(crate) fn new(tree: &mut Tree, own: PeerId, width: usize, details: LeafDetails) -> Self {
+        let mut columns = columns::choose_lanes(tree, width);
         let count = columns::count_lanes(tree, &columns);
         let names = columns.iter().filter(|column| column.shape == Shape::Leaf).flat_map(|column| column.nodes(tree));
         let name_width = names.map(|(_, node)| node.name.width()).max().unwrap_or(0).min(MIN_NAME_WIDTH);
         let least = if count.piles > 0 { Widths::beside_piles(tree.id_width) } else { Widths::LEAST };
         let wanted = if details.prefers_words && count.piles == 0 { MIN_NAME_WIDTH } else { name_width };
         let widths = least.grow(count, wanted, width);
+        let own_cpl =
+            tree.nodes.iter().find(|(_, node)| node.peer == own).map(|(distance, _)| distance.leading_zeros());
+        let margin = if columns[0].shape == Shape::Empty { EMPTY_WIDTH + 1 } else { 0 };
 
         let mut lanes = Vec::new();
         let mut start = None;
         for (column, node) in order_lanes(tree, &mut columns, own) {
             let pitch = if node.is_some() { widths.leaf } else { widths.pile };
-            let first = start.unwrap_or(widths.left - (pitch - 2) / 2);
-            lanes.push(Lane { node, span: first..first + pitch - 1, column });
+            let first = start.unwrap_or(widths.left.saturating_sub((pitch - 2) / 2).max(margin));
+            let cpls = own_cpl.filter(|_| node == Some(own)).map_or(columns[column].cpls.clone(), |cpl| cpl..=cpl);
+            lanes.push(Lane { node, span: first..first + pitch - 1, column, cpls });
             start = Some(first + pitch);
         }
-        let width = width.min(widths.total(count));
+        let width = if count.piles > 0 { width } else { width.min(widths.total(count)) };
         let is_staggered = count.piles == 0 && name_width >= widths.leaf;
         Self { list: lanes, width, own, columns, widths, details, is_staggered }
+    }
+
+    pub(crate) fn has_piles(&self) -> bool {
+        self.list.iter().any(|lane| lane.node.is_none())
     }
 
     /// Returns the columns that a leaf has for words.
@@ -131,9 +153,9 @@ impl Lanes {
         if self.is_staggered { MIN_NAME_WIDTH } else { self.leaf_width().min(MAX_NAME_WIDTH) }
     }
 
-    /// Returns whether a node is this one, and has no other leaf beside it.
-    pub(crate) fn stands_alone(&self, node: &PeerId) -> bool {
-        *node == self.own && self.beside_own().all(|lane| lane.node.is_none())
+    /// Returns the columns by which the name of this node may exceed its lane. A pile has no name that it could touch.
+    pub(crate) fn room_beside_own(&self) -> usize {
+        if self.beside_own().all(|lane| lane.node.is_none()) { self.widths.pile } else { 0 }
     }
 
     fn beside_own(&self) -> impl Iterator<Item = &Lane> {
@@ -149,20 +171,39 @@ impl Lanes {
         self.list.iter().find(|lane| lane.node.is_none() && self.columns[lane.column].contains(tree, distance))
     }
 
-    pub(crate) fn height(&self, tree: &Tree, extras: Extras, theme: &Theme) -> usize {
-        let grid = self.grid(tree, extras, theme);
-        grid.ground + grid.label_rows + usize::from(tree.bracket.is_some() || !tree.is_around_key())
+    pub(crate) fn height(&self, tree: &Tree, stature: Stature, theme: &Theme) -> usize {
+        let grid = self.grid(tree, stature, theme);
+        grid.ground + self.rows_below_ground(&grid)
     }
 
-    fn grid<'a>(&self, tree: &'a Tree, extras: Extras, theme: &'a Theme) -> Grid<'a> {
+    /// Returns the rows of the heading, and those below the ground.
+    pub(crate) fn rows_beside_forks(&self, tree: &Tree, extras: Extras, theme: &Theme) -> usize {
+        let grid = self.grid(tree, extras.into(), theme);
+        grid.top + self.rows_below_ground(&grid)
+    }
+
+    /// Returns the rows of the labels, the bracket and the ruler.
+    fn rows_below_ground(&self, grid: &Grid) -> usize {
+        let has_bracket = grid.tree.bracket.is_some() || !grid.tree.is_around_key() || self.has_piles();
+        grid.label_rows + usize::from(has_bracket) + usize::from(self.has_ruler(grid.tree))
+    }
+
+    /// Around this node, the numbers of the buckets say the same.
+    fn has_ruler(&self, tree: &Tree) -> bool {
+        self.has_piles() && tree.is_around_key()
+    }
+
+    fn grid<'a>(&self, tree: &'a Tree, Stature { extras, fork_rows }: Stature, theme: &'a Theme) -> Grid<'a> {
         let spans = (0..self.columns.len()).map(|index| self.span_of(index)).collect();
         let step = 1 + usize::from(extras == Extras::Tall);
         let mut grid = Grid::for_lanes(tree, theme, self.width, self.columns.clone(), spans);
-        grid.stand_on_ground(usize::from(extras >= Extras::Heading), step);
+        grid.stand_on_ground(usize::from(extras >= Extras::Heading), step, fork_rows);
 
         grid.leaf_rows = vec![LeafRow::Claim; 1 + usize::from(self.is_staggered)];
-        grid.leaf_rows.push(LeafRow::Id);
-        if extras >= Extras::Bits || tree.short_ids().is_some() {
+        if !self.has_piles() {
+            grid.leaf_rows.push(LeafRow::Id);
+        }
+        if (extras >= Extras::Bits && !self.has_piles()) || tree.short_ids().is_some() {
             grid.leaf_rows.extend(grid.position_rows(1 + usize::from(self.details.has_ids)));
         }
         if self.details.has_times {
@@ -172,17 +213,10 @@ impl Lanes {
         grid
     }
 
-    /// Returns the rows for the names and marks below a pile. Beside this node, they begin below its name and words, or
-    /// `@ you ■ n0` would read as "you are n0".
+    /// Returns the rows for the marks below a pile. A mark beside `@ you` would be taken for this node's.
     fn note_rows(&self, grid: &Grid, column: usize) -> Range<usize> {
-        let end = grid.ground + grid.label_rows;
-        if !self.beside_own().any(|lane| lane.column == column) {
-            return grid.ground..end;
-        }
-        let span = &grid.spans[column];
-        let bracket = labels::plan_bracket(grid).map(|bracket| bracket.cells());
-        let has_spare_row = bracket.is_some_and(|cells| span.end < cells.start || cells.end < span.start);
-        if has_spare_row { grid.ground + 2..end + 1 } else { grid.ground + 1..end }
+        let is_beside_own = self.beside_own().any(|lane| lane.column == column);
+        grid.ground + usize::from(is_beside_own)..grid.ground + grid.label_rows
     }
 
     fn span_of(&self, column: usize) -> Range<usize> {
@@ -196,18 +230,34 @@ impl Lanes {
             return end - EMPTY_WIDTH..end;
         }
         let start = self.list[self.list.len() - 1].span.end + 1;
-        start..start + self.leaf_width().clamp(MIN_KEY_WIDTH, MAX_KEY_WIDTH)
+        start..self.width.min(start + self.leaf_width().clamp(MIN_KEY_WIDTH, MAX_KEY_WIDTH))
     }
 
-    /// Lays out the tree. `labels` has one entry for each leaf, from left to right.
-    pub(crate) fn arrange(&self, tree: &Tree, extras: Extras, labels: Vec<LeafLabel>, theme: &Theme) -> Drawing {
-        let grid = self.grid(tree, extras, theme);
+    /// Lays out the tree. `labels` has one entry for each leaf, from left to right. The ruler stresses the lanes whose
+    /// lifelines are at the columns in `chain`.
+    pub(crate) fn arrange(
+        &self,
+        tree: &Tree,
+        stature: Stature,
+        labels: Vec<LeafLabel>,
+        chain: &[usize],
+        theme: &Theme,
+    ) -> Drawing {
+        let grid = self.grid(tree, stature, theme);
         let mut drawing = Drawing::default();
         let leaves = self.list.iter().enumerate().filter(|(_, lane)| lane.node.is_some());
         for ((index, lane), label) in leaves.zip(labels) {
             // The last name is on the lower row, where it cannot touch the key.
             let is_lowered = self.is_staggered && !(self.list.len() - index).is_multiple_of(2);
             draw_leaf(&mut drawing, &grid, lane, label, is_lowered);
+        }
+        draw_bracket(&mut drawing, &grid);
+        if self.has_ruler(tree) {
+            let to_tick =
+                |lane: &Lane| Tick { x: lane.x(), cpls: lane.cpls.clone(), is_on_chain: chain.contains(&lane.x()) };
+            let ticks: Vec<Tick> = self.list.iter().map(to_tick).collect();
+            ruler::draw(&mut drawing, grid.ground + grid.label_rows + 1, self.width, &ticks, theme);
+            self.label_publishers(&mut drawing, &grid);
         }
 
         let tops: Vec<usize> = (0..grid.columns.len())
@@ -220,10 +270,48 @@ impl Lanes {
         if let Some(index) = grid.piles().next() {
             pile::add_unit(&mut drawing, &grid, index, tops[index]);
         }
-        draw_labels(&mut drawing, &grid);
+        self.draw_heading(&mut drawing, &grid);
         label_leaf_rows(&mut drawing, &grid);
         drawing.legend = super::legend(&drawing, &grid);
         drawing
+    }
+
+    /// Says why a leaf outside the bracket has a copy.
+    fn label_publishers(&self, drawing: &mut Drawing, grid: &Grid) {
+        let y = grid.ground + grid.label_rows;
+        for lane in self.list.iter().filter(|lane| lane.node.is_some_and(|node| grid.tree.publishers.contains(&node))) {
+            let x = lane.x().saturating_sub(PUBLISHER.len() / 2);
+            if drawing.is_free(&(x.saturating_sub(1)..x + PUBLISHER.len() + 1), y) {
+                drawing.put(x, y, Span::styled(PUBLISHER, grid.theme.quiet));
+            }
+        }
+    }
+
+    /// Without a row of its own, the heading stands where the stairs of the trunk leave room.
+    fn draw_heading(&self, drawing: &mut Drawing, grid: &Grid) {
+        labels::draw_trunk_label(drawing, grid);
+        if grid.top > 0 {
+            labels::draw_heading(drawing, grid);
+            return;
+        }
+        let mut put = |wordings: &[&str], first_row: usize| {
+            let fitting = |y: usize| {
+                let words =
+                    wordings.iter().find(|words| drawing.end_of_row(y) + 2 + text::width(words) <= grid.width)?;
+                Some((y, (*words).to_owned()))
+            };
+            if let Some((y, words)) = (first_row..grid.ground).find_map(fitting) {
+                drawing.put(grid.width - text::width(&words), y, Span::styled(words, grid.theme.quiet));
+            }
+        };
+        if self.has_ruler(grid.tree) {
+            let scope = grid.tree.full_scope();
+            let shortest = if grid.tree.unit == "known" { "known peers" } else { &scope };
+            put(&[&format!("{scope}, by hash"), &scope, shortest], 1);
+            put(&["closer to the key →", DIRECTION], 1);
+        } else {
+            put(&[DIRECTION], 0);
+        }
     }
 }
 
@@ -269,7 +357,7 @@ fn draw_column(drawing: &mut Drawing, grid: &Grid, index: usize, note_rows: Rang
 
 fn draw_leaf(drawing: &mut Drawing, grid: &Grid, lane: &Lane, label: LeafLabel, is_lowered: bool) {
     let mut put = |y: usize, line: Line<'static>| {
-        drawing.put((lane.span.start + lane.span.end - line.width()) / 2, y, line);
+        drawing.put((lane.span.start + lane.span.end).saturating_sub(line.width()) / 2, y, line);
     };
     put(grid.ground - 1, label.glyph.into());
     put(grid.ground + usize::from(is_lowered), label.name.into());
@@ -310,21 +398,12 @@ fn label_leaf_rows(drawing: &mut Drawing, grid: &Grid) {
     }
 }
 
-fn draw_labels(drawing: &mut Drawing, grid: &Grid) {
-    let last_row = grid.ground + grid.label_rows;
+fn draw_bracket(drawing: &mut Drawing, grid: &Grid) {
+    let y = grid.ground + grid.label_rows;
     if let Some(bracket) = labels::plan_bracket(grid) {
-        drawing.put(bracket.x, last_row, bracket.line);
+        drawing.put(bracket.x, y, bracket.line);
     } else if !grid.tree.is_around_key() {
-        labels::draw_buckets(drawing, grid, last_row);
-    }
-
-    labels::draw_trunk_label(drawing, grid);
-    let direction = Span::styled(DIRECTION, grid.theme.quiet);
-    let x = grid.width - direction.width();
-    if grid.top > 0 {
-        labels::draw_heading(drawing, grid);
-    } else if drawing.end_of_row(0) + 2 <= x {
-        drawing.put(x, 0, direction);
+        labels::draw_buckets(drawing, grid, y);
     }
 }
 

@@ -31,6 +31,7 @@ const BRAILLE_DOTS: [u32; STEPS_PER_CELL] = [0x40, 0x80, 0x04, 0x20, 0x02, 0x10,
 const BRAILLE_BLANK: u32 = 0x2800;
 const BAR_TOPS: [&str; STEPS_PER_CELL - 1] = ["▁", "▂", "▃", "▄", "▅", "▆", "▇"];
 const MAX_BAR_WIDTH: usize = 9;
+const MAX_CALLOUT_NAME_WIDTH: usize = 7;
 
 /// One node of a pile.
 #[derive(Clone, Copy)]
@@ -77,7 +78,10 @@ pub(super) fn draw(drawing: &mut Drawing, grid: &Grid, index: usize, note_rows: 
         );
     }
 
-    let is_above_you = pile.draw_names(drawing);
+    let is_above_you = !grid.has_lifelines && pile.draw_names(drawing);
+    if grid.has_lifelines {
+        pile.draw_callout(drawing);
+    }
     pile.remove_request_marks();
     let height = if tree.hides_nodes {
         drawing.put_centered(grid, index, grid.ground - 1, Span::raw("?"));
@@ -137,11 +141,7 @@ impl Pile<'_> {
     }
 
     fn name(&self, node: &Node) -> String {
-        if self.grid.has_lifelines {
-            node.name.word(self.width() - 1).to_owned()
-        } else {
-            node.name.fit_with_id(self.width() - 2)
-        }
+        node.name.fit_with_id(self.width() - 2)
     }
 
     /// Returns the index in `nodes` of the node that most needs its name below the ground, if any does.
@@ -156,10 +156,8 @@ impl Pile<'_> {
         let provider = if may_name_provider { find(|node| node.mark == Mark::Provider) } else { None };
 
         // A bare `■` below "you" would be taken for this node's copy, so a holder there needs its name.
-        // In the chart, a holder in a pile is the publisher or has an old copy, and the rows name it too.
         let is_ambiguous = is_above_you && !has_glyphs && !tree.hides_names && provider.is_none();
-        let names_holders = is_ambiguous || self.grid.has_lifelines;
-        let holder = if names_holders { find(|node| node.mark.is_copy()) } else { None };
+        let holder = if is_ambiguous { find(|node| node.mark.is_copy()) } else { None };
 
         // A node of the route does not get the last free row if a provider or the marks of a mass need that row,
         // because the route is also described in a sentence of its own.
@@ -193,6 +191,38 @@ impl Pile<'_> {
             self.note_y += 1;
         }
         has_this_node
+    }
+
+    /// Takes a holder or a provider out of a pile of the chart, and names it in the row of the bracket.
+    fn draw_callout(&mut self, drawing: &mut Drawing) {
+        let grid = self.grid;
+        let is_important = |node: &Node| node.mark.is_copy() || node.mark == Mark::Provider;
+        let candidates = (0..self.nodes.len()).filter(|index| is_important(self.nodes[*index].1));
+        let Some(index) = candidates.min_by_key(|index| !grid.tree.publishers.contains(&self.nodes[*index].1.peer))
+        else {
+            return;
+        };
+        let node = self.nodes[index].1;
+        let name = Span::styled(node.name.word(MAX_CALLOUT_NAME_WIDTH).to_owned(), name_style(grid, node));
+        let glyph = grid.glyph(self.index, node.mark);
+        let is_provider = node.mark == Mark::Provider;
+        let role = Span::styled(if is_provider { " provider" } else { " publisher" }, grid.theme.quiet);
+        let mut wordings = vec![vec![glyph.clone(), " ".into(), name.clone()]];
+        if is_provider || grid.tree.publishers.contains(&node.peer) {
+            wordings.splice(..0, [vec![glyph.clone(), role.clone(), " ".into(), name], vec![glyph, role]]);
+        }
+        let x = grid.stem_x(self.index);
+        let y = grid.ground + grid.label_rows;
+        let fits = |line: &Line| drawing.is_free(&(x - 1..x + line.width() + 1), y);
+        if self.count > 1
+            && let Some(line) = wordings.into_iter().map(Line::from).find(fits)
+        {
+            drawing.marks.insert(node.mark);
+            drawing.on_click(x..x + line.width(), y..y + 1, node.on_click);
+            drawing.put(x, y, line);
+            self.nodes.remove(index);
+            self.count -= 1;
+        }
     }
 
     /// Removes the marks that the lines below the tree show, so that each request can be counted once.
@@ -315,6 +345,7 @@ impl Pile<'_> {
 
     /// Formats a tally, such as "12 down", in at most `max_lines` lines. Returns no lines if no wording fits.
     fn format_tally(&self, mark: Mark, count: usize, max_lines: usize) -> Vec<String> {
+        let glyphs = mark.glyph().repeat(count.min(self.width()));
         let count = format_compact(count);
         // If the pile's size already reads "72 known", say "in table" here, so that "known" has only one meaning.
         let is_table_count = mark.tally_word() == self.grid.tree.unit;
@@ -330,9 +361,7 @@ impl Pile<'_> {
         if is_table_count {
             wordings.insert(1, vec![format!("{count} kept")]);
         }
-        // As a last resort, fill the row with glyphs. This never overstates the count, because a number that is too
-        // long to fit is greater than the column's width.
-        wordings.push(vec![mark.glyph().repeat(self.width())]);
+        wordings.push(vec![glyphs]);
         let fits = |lines: &Vec<String>| {
             lines.len() <= max_lines && lines.iter().all(|line| text::width(line) <= self.width())
         };
@@ -359,8 +388,8 @@ impl Pile<'_> {
         let bucket_style = self.grid.bucket_style(self.index..self.index + 1);
         for row in first_row..scale.rows(self.count) {
             let count = (self.count - row * per_row).min(per_row);
-            let span = if let Scale::Braille { width } = scale {
-                let dots: String = (0..width).map(|cell| braille_cell(count, cell, width)).collect();
+            let span = if let Scale::Braille { width, per_dot } = scale {
+                let dots: String = (0..width).map(|cell| braille_cell(count.div_ceil(per_dot), cell, width)).collect();
                 Span::styled(dots, bucket_style.unwrap_or(theme.quiet))
             } else {
                 let glyph = match (count * STEPS_PER_CELL).div_ceil(per_row) {
@@ -368,7 +397,10 @@ impl Pile<'_> {
                     steps if steps <= STEPS_PER_CELL / 2 => BAR_TOPS[0],
                     _ => scale::bar_glyph(theme),
                 };
-                Span::styled(glyph.repeat((self.width() - 2).min(MAX_BAR_WIDTH)), bucket_style.unwrap_or(theme.frame))
+                Span::styled(
+                    glyph.repeat((self.width() - 2).clamp(1, MAX_BAR_WIDTH)),
+                    bucket_style.unwrap_or(theme.frame),
+                )
             };
             drawing.put_centered(self.grid, self.index, ground - 1 - row, span);
         }

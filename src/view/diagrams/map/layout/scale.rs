@@ -13,9 +13,9 @@ pub(super) enum Scale {
         per_row: usize,
         stride: usize,
     },
-    /// One Braille dot per node.
     Braille {
         width: usize,
+        per_dot: usize,
     },
     Bars {
         per_row: usize,
@@ -26,7 +26,7 @@ impl Scale {
     pub(super) fn nodes_per_row(self) -> usize {
         match self {
             Self::Glyphs { per_row, .. } | Self::Bars { per_row } => per_row,
-            Self::Braille { width } => width * STEPS_PER_CELL,
+            Self::Braille { width, per_dot } => width * STEPS_PER_CELL * per_dot,
         }
     }
 

@@ -29,53 +29,72 @@ enum Part {
 }
 
 /// The order in which spare columns are spent, with the width up to which each part grows in its turn.
-const GROWTH: [(Part, usize); 17] = [
+const GROWTH: &[(Part, usize)] = &[
+    (Part::Left, 12),
     (Part::Right, 24),
     (Part::Left, 14),
     (Part::Leaf, 7),
-    (Part::Pile, 6),
     (Part::Right, 34),
     (Part::Leaf, 8),
     (Part::Left, 18),
-    (Part::Pile, 8),
-    (Part::Leaf, 9),
     (Part::Leaf, 11),
     (Part::Left, 21),
     (Part::Leaf, 15),
     (Part::Right, 41),
-    (Part::Pile, 11),
     (Part::Leaf, 30),
     (Part::Right, 46),
     (Part::Left, 42),
 ];
-/// Beside piles, the responses make better use of further columns.
-const MAX_LEAF_BESIDE_PILES: usize = 9;
+const GROWTH_WITH_PILES: &[(Part, usize)] = &[
+    (Part::Left, 7),
+    (Part::Pile, 4),
+    (Part::Right, 17),
+    (Part::Leaf, 6),
+    (Part::Left, 14),
+    (Part::Pile, 5),
+    (Part::Right, 19),
+    (Part::Pile, 6),
+    (Part::Leaf, 7),
+    (Part::Left, 16),
+    (Part::Right, 24),
+    (Part::Pile, 8),
+    (Part::Leaf, 9),
+    (Part::Right, 34),
+    (Part::Pile, 11),
+    (Part::Right, 44),
+];
+const LABEL_WIDTH: usize = "bits matched  ".len();
+/// The columns of a response besides its name: the lifeline, two blanks, and words such as "had it".
+const LEAST_RESPONSE: usize = 9;
 
 impl Widths {
     /// The least widths if every node is a leaf. Long names then take turns on two rows.
-    pub(crate) const LEAST: Self = Self { left: 12, leaf: 6, pile: 5, right: 22 };
+    pub(crate) const LEAST: Self = Self { left: 3, leaf: 6, pile: 3, right: 21 };
     /// The widths that must remain if nodes get leaves that they can do without.
     pub(crate) const COMFORTABLE: Self = Self { left: 14, leaf: 8, pile: 7, right: 28 };
-    pub(crate) const ROOMY_LEAVES: Self = Self { leaf: Self::COMFORTABLE.leaf, ..Self::LEAST };
+    pub(crate) const ROOMY_LEAVES: Self = Self { left: 12, leaf: Self::COMFORTABLE.leaf, ..Self::LEAST };
 
-    /// Returns the least widths for a tree with piles, whose leaves need room for an ID.
+    /// Returns the least widths for a tree with piles, which has room for an ID below a leaf and at each head.
     pub(crate) fn beside_piles(id_width: usize) -> Self {
-        Self { leaf: Self::LEAST.leaf.max(id_width + 1), ..Self::LEAST }
+        let leaf = (id_width + 1).max("@ you".len());
+        Self { left: leaf.max("hop 1 ".len()), leaf, pile: Self::LEAST.pile, right: id_width + LEAST_RESPONSE }
     }
 
     /// Returns the width of a chart. Half of each outer lane lies in the part beside it.
     pub(crate) fn total(self, count: LaneCount) -> usize {
-        let narrowest = if count.piles > 0 { self.pile } else { self.leaf };
-        self.left + count.leaves * self.leaf + count.piles * self.pile + self.right - narrowest
+        let halves = if count.piles > 0 { self.leaf.midpoint(self.pile).min(self.leaf) } else { self.leaf };
+        self.left + count.leaves * self.leaf + count.piles * self.pile + self.right - halves
     }
 
     /// Widens the parts as far as `width` allows. Leaves come first, until their names fit.
     pub(super) fn grow(mut self, count: LaneCount, name_width: usize, width: usize) -> Self {
-        for (part, limit) in [(Part::Leaf, name_width + 1)].into_iter().chain(GROWTH) {
-            let limit = if part == Part::Leaf && count.piles > 0 { limit.min(MAX_LEAF_BESIDE_PILES) } else { limit };
+        let growth = if count.piles > 0 { GROWTH_WITH_PILES } else { GROWTH };
+        for &(part, limit) in [(Part::Leaf, name_width + 1)].iter().chain(growth) {
             while *self.part_mut(part) < limit {
                 let mut wider = self;
-                *wider.part_mut(part) += 1;
+                // The left part is of use only if a label fits into it.
+                *wider.part_mut(part) =
+                    if part == Part::Left && limit <= LABEL_WIDTH { limit } else { *self.part_mut(part) + 1 };
                 if wider.total(count) > width {
                     break;
                 }

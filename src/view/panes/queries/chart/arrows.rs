@@ -1,15 +1,13 @@
 //! Describes each request as an arrow, with its response in words.
 
-use std::{collections::HashSet, time::Duration};
+use std::time::Duration;
 
+use super::referrals::Referrals;
 use crate::{
     ui::lists::requests::MAX_WAIT,
     view::{
         Scene,
-        diagrams::{
-            lookup::{failure_word, referral_path},
-            map::fit_name,
-        },
+        diagrams::lookup::failure_word,
         widgets::{query_status::next_peers, text},
     },
 };
@@ -54,20 +52,22 @@ pub(super) enum Outcome {
     Failed,
     /// The recipient has stored the record, or returned it.
     Record,
-    /// The lookup has asked other peers because of the response.
-    Suggested,
-    /// The result came after another node had been selected.
+    /// The lookup ended without the result, or that came after another node had been selected.
     Unseen,
     Other,
 }
 
-/// The least important arrows are folded first.
+/// The least important arrows are left out first.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Importance {
+    Unneeded,
     DeadEnd,
-    /// The response is a referral on the way to the result.
-    Path,
+    /// The lookup has asked other peers because of the response.
+    Referral,
+    /// A holder, a store, a failure or a request that is still open. Those below it are gray.
     Result,
+    /// A link of the chain that leads to the result.
+    Chain,
 }
 
 /// What has become of a request, and its wordings.
@@ -110,15 +110,27 @@ impl Arrow {
     }
 
     pub(super) fn for_sent(referrals: &Referrals, from: PeerId, request: &RequestReport) -> Self {
-        let description = describe_sent(referrals, request);
         let is_slow = request.is_slow || request.response == Response::Failed(Failure::TimedOut);
-        let is_plain = matches!(description.0, Outcome::Suggested | Outcome::Other) && !is_slow;
-        let is_lookup = matches!(request.stage, Stage::Hop(_));
+        // A lookup that gave up on a slow peer was held up by it.
+        let is_unneeded = request.is_cut_off && !request.is_slow;
+        let description = if is_unneeded {
+            describe(Outcome::Unseen, &["sent, but not needed", "not needed"])
+        } else {
+            describe_sent(referrals, request)
+        };
+        let importance = match request.stage {
+            Stage::Hop(_) if request.bucket.is_none() && referrals.chain.contains(&request.to) => Importance::Chain,
+            _ if is_unneeded => Importance::Unneeded,
+            Stage::Hop(_) if description.0 == Outcome::Other && !is_slow => {
+                if referrals.list_followed(request.to).is_empty() { Importance::DeadEnd } else { Importance::Referral }
+            }
+            _ => Importance::Result,
+        };
         Self {
             stage: Some(request.stage),
-            time: request.time,
+            time: request.time.filter(|_| !is_unneeded),
             is_slow,
-            importance: if is_plain && is_lookup { Importance::DeadEnd } else { Importance::Result },
+            importance,
             ..Self::new(from, request.to, Cargo::Request(request.kind), description)
         }
     }
@@ -139,133 +151,94 @@ impl Arrow {
                 (Kind::Get | Kind::Providers, false) => (read, hop),
                 (_, false) => (RpcKind::FindNode, hop),
             };
-            let description = describe(Outcome::Next, &["is next"]);
+            let description = describe(Outcome::Next, &["is next", "next"]);
             let arrow = Self::new(scene.state.session.peer, peer, Cargo::Request(kind), description);
             arrows.push(Self { stage: Some(stage), ..arrow });
         }
         arrows
     }
-}
 
-/// Raises the referrals that led to the holders of a query's record, or else to the closest peers.
-pub(super) fn mark_path(query: &Query, arrows: &mut [Arrow]) {
-    let Some(lookup) = query.lookup() else { return };
-    let mut ends: Vec<_> =
-        lookup.peers.values().filter(|peer| peer.has_record || peer.store_status.is_some()).collect();
-    let mut path = HashSet::new();
-    if ends.is_empty() {
-        ends.extend(lookup.closest_responders());
-        path.extend(ends.iter().map(|peer| peer.id));
-    }
-    for end in ends {
-        path.extend(referral_path(lookup, end).iter().filter_map(|peer| peer.referrer));
-    }
-    for arrow in arrows.iter_mut().filter(|arrow| path.contains(&arrow.to)) {
-        arrow.importance = arrow.importance.max(Importance::Path);
-    }
-}
-
-/// Whom a query has asked because of whose response.
-pub(super) struct Referrals<'a> {
-    scene: &'a Scene<'a>,
-    name_width: usize,
-    query: &'a Query,
-    /// The peers that have an arrow in the lookup, with their referrers.
-    asked: Vec<(PeerId, Option<PeerId>)>,
-}
-
-impl<'a> Referrals<'a> {
-    pub(super) fn new(scene: &'a Scene<'a>, name_width: usize, query: &'a Query, is_followed: bool) -> Self {
-        let is_in_lookup = |request: &RequestReport| matches!(request.stage, Stage::Hop(_)) && request.bucket.is_none();
-        let drawn = query.reports().filter(|request| is_in_lookup(request) && has_arrow(request));
-        let mut asked: Vec<(PeerId, Option<PeerId>)> = drawn.map(|request| (request.to, request.referrer)).collect();
-        if is_followed
-            && query.refreshed_bucket().is_none()
-            && let Some(lookup) = query.lookup()
-        {
-            let next = next_peers(scene, query).into_iter().filter(|peer| !lookup.has_response_from(peer));
-            asked.extend(next.filter_map(|peer| Some((peer, lookup.peer(&peer)?.referrer))));
-        }
-        Self { scene, name_width, query, asked }
+    pub(super) fn is_in_lookup(&self) -> bool {
+        matches!(self.stage, Some(Stage::Hop(_)))
     }
 
-    /// Returns the wordings for the peers that were asked because of a response, longest first.
-    fn list_followed(&self, request: &RequestReport) -> Vec<String> {
-        let mut followed: Vec<String> = Vec::new();
-        for (peer, _) in self.asked.iter().filter(|(_, referrer)| *referrer == Some(request.to)) {
-            let name = fit_name(self.scene, peer, self.name_width);
-            // Each lookup of a bootstrap may ask the same peer.
-            if !followed.contains(&name) {
-                followed.push(name);
-            }
-        }
-        let list = |shown: usize| match followed.len() - shown {
-            0 => format!("suggested {}", followed.join(", ")),
-            more => format!("suggested {} +{more}", followed[..shown].join(", ")),
-        };
-        (1..=followed.len()).rev().map(list).collect()
-    }
-
-    /// Adds a holder's referrals to its wordings. If both do not fit, the arrow's end still shows that it has the record.
-    fn extend(&self, request: &RequestReport, (outcome, wordings): Description) -> Description {
-        let followed = self.list_followed(request);
-        if followed.is_empty() || request.stage == Stage::Check {
-            return (outcome, wordings);
-        }
-        let both = followed.iter().flat_map(|list| wordings.iter().map(move |words| format!("{words}, {list}")));
-        (outcome, both.chain(followed.iter().cloned()).collect())
-    }
-
-    /// Describes a response without a record. `closer` is its best referral.
-    fn describe(&self, request: &RequestReport, closer: Option<PeerId>) -> Description {
-        let followed = self.list_followed(request);
-        if !followed.is_empty() {
-            return (Outcome::Suggested, followed);
-        }
-
-        let Some(closer) = closer else { return describe_empty(request.kind) };
-        let name = fit_name(self.scene, &closer, self.name_width);
-        let suggested = format!("suggested {name}");
-        if self.asked.iter().any(|(peer, _)| *peer == closer) {
-            (Outcome::Other, vec![format!("also {suggested}"), format!("also said {name}")])
-        } else if self.query.finished.is_none()
-            && self.query.store_requests == 0
-            && self.query.refreshed_bucket().is_none()
-        {
-            (Outcome::Other, vec![suggested])
-        } else if request.kind == RpcKind::FindNode {
-            describe(Outcome::Other, &["had no better lead", "added no lead"])
-        } else {
-            describe_empty(request.kind)
+    /// Returns what a row says after the number of peers, if it stands for several arrows like this one.
+    pub(super) fn counted_words(&self) -> &'static str {
+        match (self.outcome, self.cargo) {
+            (Outcome::Failed, _) => "failed",
+            (Outcome::Next, _) => "are next",
+            (Outcome::Awaited, _) => "are awaited",
+            (Outcome::Unseen, _) => "were asked",
+            (_, Cargo::Request(RpcKind::AddProvider)) => "were told",
+            (Outcome::Record, Cargo::Request(RpcKind::GetValue)) => "had it",
+            (Outcome::Record, Cargo::Request(RpcKind::GetProviders)) => "knew providers",
+            (Outcome::Record, _) => "stored it",
+            (Outcome::Other, _) => "replied",
         }
     }
 }
 
-/// A lookup that gave up on a slow peer was held up by it, so that request keeps its arrow.
-pub(super) fn has_arrow(request: &RequestReport) -> bool {
-    !request.is_cut_off || request.is_slow
+/// Returns whether a peer was asked. A lookup may end while it is still dialing one, which matters only if that was slow.
+pub(super) fn is_asked(request: &RequestReport) -> bool {
+    !request.is_cut_off || request.is_sent || request.is_slow
+}
+
+/// Adds a holder's referrals to its wordings. If both do not fit, a link of the chain keeps the referral, because the
+/// arrow's end still shows that it has the record.
+fn with_referrals(referrals: &Referrals, request: &RequestReport, (outcome, wordings): Description) -> Description {
+    let followed = if request.stage == Stage::Check { Vec::new() } else { referrals.list_followed(request.to) };
+    let both = followed.iter().take(2).flat_map(|list| wordings.iter().map(move |words| format!("{words}, {list}")));
+    let rest = if referrals.is_link(&request.to) && !followed.is_empty() { &followed } else { &wordings };
+    (outcome, both.chain(rest.iter().cloned()).collect())
+}
+
+/// Describes a response without a record. `closer` is its best referral.
+fn describe_referrals(referrals: &Referrals, request: &RequestReport, closer: Option<PeerId>) -> Description {
+    let query = referrals.query;
+    let may_ask = query.finished.is_none() && query.store_requests == 0 && query.refreshed_bucket().is_none();
+    let mut followed = referrals.list_followed(request.to);
+    // Once the lookup is over, it matters more that the end of its chain knew no closer peer.
+    let is_end = referrals.chain.last() == Some(&request.to) && closer.is_none() && !may_ask;
+    if !followed.is_empty() && !is_end {
+        followed.push("replied".to_owned());
+        return (Outcome::Other, followed);
+    }
+    let Some(closer) = closer else { return describe_empty(request.kind) };
+    if may_ask || referrals.has_asked(&closer) {
+        describe(Outcome::Other, &[&format!("suggested {}", referrals.name(&closer)), "replied"])
+    } else if request.kind == RpcKind::FindNode {
+        describe(Outcome::Other, &["had no better lead", "added no lead", "replied"])
+    } else {
+        describe_empty(request.kind)
+    }
 }
 
 fn describe_sent(referrals: &Referrals, request: &RequestReport) -> Description {
     let Referrals { scene, query, .. } = *referrals;
     let age = scene.now.since(request.started_at);
     match &request.response {
-        Response::Awaited if age <= MAX_WAIT => (Outcome::Awaited, vec![format!("{} s", age.as_secs())]),
+        Response::Awaited if age <= MAX_WAIT => {
+            describe(Outcome::Awaited, &[&format!("waiting, {} s", age.as_secs()), "waiting"])
+        }
         Response::Awaited | Response::Unknown => describe(Outcome::Failed, &["no result"]),
         Response::Unseen => describe(Outcome::Unseen, &["result not seen", "not seen"]),
         Response::NotSent => describe(Outcome::Failed, &["not sent"]),
         Response::Failed(failure) => describe_failure(failure),
         Response::Peers { .. } if request.stage == Stage::Check => describe_empty(request.kind),
-        Response::Peers { closer } => referrals.describe(request, *closer),
+        Response::Peers { closer } => describe_referrals(referrals, request, *closer),
         Response::Value(value) => {
             let quoted = value.as_ref().map(|value| format!("had “{}”", text::escape(value)));
-            referrals.extend(request, (Outcome::Record, quoted.into_iter().chain(["had it".to_owned()]).collect()))
+            with_referrals(
+                referrals,
+                request,
+                (Outcome::Record, quoted.into_iter().chain(["had it".to_owned()]).collect()),
+            )
         }
         Response::OtherValue => describe(Outcome::Other, &["had another value", "differed"]),
         Response::Providers { count: 1, is_itself: true } => {
-            referrals.extend(request, describe(Outcome::Record, &["provides it"]))
+            with_referrals(referrals, request, describe(Outcome::Record, &["provides it"]))
         }
-        Response::Providers { count, .. } => referrals.extend(request, describe_providers(*count)),
+        Response::Providers { count, .. } => with_referrals(referrals, request, describe_providers(*count)),
         Response::Store(result) => describe_store(scene, query, request, result),
     }
 }
@@ -276,11 +249,11 @@ fn describe_store(scene: &Scene, query: &Query, request: &RequestReport, result:
     match result {
         StoreResult::Pending | StoreResult::NotSent => describe(Outcome::Failed, &["not sent"]),
         StoreResult::Failed(failure) => describe_failure(failure),
-        _ if query.is_attacker(&request.to) => describe(Outcome::Failed, &["discarded it°"]),
-        _ if request.kind == RpcKind::AddProvider => describe(Outcome::Other, &["was told"]),
-        StoreResult::Stored => describe(Outcome::Record, &["stored it"]),
+        _ if query.is_attacker(&request.to) => describe(Outcome::Failed, &["discarded it°", "lied°"]),
+        _ if request.kind == RpcKind::AddProvider => describe(Outcome::Other, &["was told", "told"]),
+        StoreResult::Stored => describe(Outcome::Record, &["stored it", "stored"]),
         StoreResult::Acknowledged | StoreResult::AcknowledgedLate if is_trusted => {
-            describe(Outcome::Record, &["stored it"])
+            describe(Outcome::Record, &["stored it", "stored"])
         }
         StoreResult::Acknowledged | StoreResult::AcknowledgedLate => {
             describe(Outcome::Other, &["acknowledged it", "acknowledged", "replied"])
@@ -292,15 +265,16 @@ fn describe_store(scene: &Scene, query: &Query, request: &RequestReport, result:
 }
 
 fn describe_failure(failure: &Failure) -> Description {
-    describe(Outcome::Failed, &[&text::escape(&failure.to_string()), failure_word(Some(failure))])
+    let shortest = if *failure == Failure::NoListener { "down" } else { "failed" };
+    describe(Outcome::Failed, &[&text::escape(&failure.to_string()), failure_word(Some(failure)), shortest])
 }
 
 /// Describes a response that has neither a record nor a closer peer.
 fn describe_empty(kind: RpcKind) -> Description {
     match kind {
         RpcKind::GetValue => describe(Outcome::Other, &["had no copy", "had none"]),
-        RpcKind::GetProviders => describe(Outcome::Other, &["returned no provider", "no provider"]),
-        _ => describe(Outcome::Other, &["knew none closer", "had no lead"]),
+        RpcKind::GetProviders => describe(Outcome::Other, &["returned no provider", "knew none"]),
+        _ => describe(Outcome::Other, &["knew none closer", "replied"]),
     }
 }
 
@@ -314,7 +288,7 @@ fn describe_providers(count: usize) -> Description {
 fn describe_received(request: &Received) -> Description {
     if let Some(value) = &request.value {
         return match value.outcome {
-            StoreOutcome::Stored | StoreOutcome::Replaced => describe(Outcome::Record, &["stored it"]),
+            StoreOutcome::Stored | StoreOutcome::Replaced => describe(Outcome::Record, &["stored it", "stored"]),
             StoreOutcome::Held => describe(Outcome::Record, &["had it already", "had it"]),
             StoreOutcome::KeptOwn | StoreOutcome::KeptOther => describe(Outcome::Other, &["kept another"]),
             StoreOutcome::Declined => describe(Outcome::Failed, &["declined"]),

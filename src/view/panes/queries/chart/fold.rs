@@ -1,77 +1,115 @@
-//! Chooses the rows below the tree: the newest groups, folded as far as necessary, or those that the user has
-//! scrolled to.
+//! Chooses the rows of the log: the newest groups, folded as far as necessary, or those that the user has scrolled to.
 
 use super::{
-    arrows::{Arrow, Importance},
-    groups::{Group, Marks},
+    arrows::Importance,
+    block::{self, Folded, Row},
+    groups::{Group, Narrator},
 };
-use crate::view::{diagrams::map::Leaves, widgets::text};
-use kadscope_engine::state::queries::query::Stage;
-
-/// The columns of a title's glyph and the blank after it.
-pub(super) const INDENT: usize = 2;
-
-#[derive(Clone, Copy)]
-pub(super) enum Row<'g> {
-    Blank,
-    /// A title, with its marks if they leave room for it.
-    Title(&'g Group, Option<&'g Marks>, Folded),
-    Marks(&'g Marks),
-    Arrow(&'g Group, &'g Arrow),
-    /// The requests that the end of a lookup cut off.
-    CutOff(&'g Group),
-}
-
-/// The requests of a query that have no row.
-#[derive(Clone, Copy, PartialEq, Eq)]
-pub(super) enum Folded {
-    Nothing,
-    /// All requests of the lookup, but none of those that followed it.
-    Lookup(usize),
-    Some(usize),
-    All(usize),
-}
+use kadscope_engine::dht::PeerId;
 
 /// How much of a group is drawn.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Clone, Copy, PartialEq, Eq)]
 enum Form {
-    /// Only failures, holders and the requests after the lookup.
+    /// Only the chain, failures, holders and the requests after the lookup.
     Results,
-    /// Also the referrals that led to them.
-    Path,
-    /// All arrows, but not the requests that were not needed.
-    Arrows,
+    /// All arrows but those that were not needed.
+    Needed,
     Full,
     /// The hops are a blank line apart.
     Spaced,
 }
 
+#[derive(Default)]
 pub(super) struct Window<'g> {
     pub(super) rows: Vec<Row<'g>>,
     /// The rows that the user has scrolled past, oldest first.
     pub(super) below: Vec<Row<'g>>,
-    pub(super) has_earlier: bool,
+    /// The index of the row that earlier ones are missing above.
+    pub(super) after_omission: Option<usize>,
     /// How far the rows can be scrolled. This is the greatest number while their start is not in sight.
     pub(super) scroll_limit: usize,
 }
 
-/// Returns the columns that a title has before the first of its marks.
-pub(super) fn room_before(leaves: &Leaves, marks: &Marks) -> Option<usize> {
-    let leftmost = marks.nodes.iter().filter_map(|node| Some(leaves.leaf_of(node)?.x())).min()?;
-    Some(leftmost - INDENT - 1)
+impl<'g> Window<'g> {
+    /// Returns the chain of the newest query that has arrows.
+    pub(super) fn chain(&self) -> &'g [PeerId] {
+        let newest = self.rows.iter().rev().find_map(|row| match row {
+            Row::Arrow(group, _) if group.is_query() => Some(*group),
+            _ => None,
+        });
+        newest.map_or_default(|group| &group.chain[..])
+    }
+}
+
+/// The groups that may get rows, newest first.
+pub(super) struct Log {
+    /// The groups that began after the user scrolled away.
+    pub(super) later: Vec<Group>,
+    /// More groups than fit, if there are that many.
+    groups: Vec<Group>,
+}
+
+impl Log {
+    pub(super) fn new(narrator: &Narrator, height: usize) -> Self {
+        let scroll = narrator.scene.ui.chart_scroll();
+        let mut needed = height + scroll.map_or(0, |scroll| scroll.rows) + 2;
+        let mut has_next_step = scroll.is_none();
+        let mut has_rounds = false;
+        let mut log = Self { later: Vec::new(), groups: Vec::new() };
+        for mut entries in narrator.entries() {
+            if let Some(scroll) = scroll {
+                if entries.entries[0].at > scroll.since {
+                    log.later.push(narrator.describe(&entries));
+                    continue;
+                }
+                entries.entries.retain(|entry| entry.at <= scroll.since);
+            }
+            let mut group = narrator.describe(&entries);
+            if has_next_step && narrator.is_followed(&entries) {
+                narrator.add_next_step(&mut group);
+                has_next_step = false;
+            }
+            // A group that is folded keeps its title, and a blank line unless there are rounds.
+            has_rounds |= group.is_round;
+            let rows = if scroll.is_some() { full_height(&group) } else { 2 - usize::from(has_rounds) };
+            log.groups.push(group);
+            if needed == 0 {
+                break;
+            }
+            needed = needed.saturating_sub(rows);
+        }
+        log
+    }
+
+    pub(super) fn window(&self, narrator: &Narrator, height: usize) -> Window<'_> {
+        match narrator.scene.ui.chart_scroll() {
+            Some(scroll) => scrolled(&self.groups, height, scroll.rows),
+            None => present(&self.groups, height, narrator.leaves.has_piles()),
+        }
+    }
 }
 
 /// Returns the rows of a group that is not folded, and of the blank line after it.
-pub(super) fn full_height(leaves: &Leaves, group: &Group) -> usize {
-    rows_of(leaves, group, Form::Full, usize::MAX).len() + 1
+fn full_height(group: &Group) -> usize {
+    group.arrows.len() + 2
 }
 
-/// Returns the newest rows. `groups` are newest first, and more than fit if there are earlier ones.
-pub(super) fn present<'g>(leaves: &Leaves, groups: &'g [Group], height: usize) -> Window<'g> {
-    let forms = choose_forms(leaves, groups, height);
-    let spaced_height = || groups.iter().map(|group| full_height(leaves, group)).sum::<usize>();
+fn rows_of(group: &Group, form: Form) -> Vec<Row<'_>> {
+    let least = match form {
+        Form::Results => Importance::Result,
+        Form::Needed => Importance::DeadEnd,
+        Form::Full | Form::Spaced => Importance::Unneeded,
+    };
+    let rows = block::with_title(group, least, usize::MAX);
+    if form == Form::Spaced && group.has_hops { block::spaced(rows) } else { rows }
+}
+
+/// Returns the newest rows. With piles, scrolling always has more to show, because queries are only titles.
+fn present(groups: &[Group], height: usize, has_piles: bool) -> Window<'_> {
+    let forms = choose_forms(groups, height);
     // Rounds are short, so blank lines between them would take a third of the rows.
-    let is_crowded = groups.iter().any(|group| group.is_round) && spaced_height() > height + 1;
+    let is_crowded =
+        groups.iter().any(|group| group.is_round) && groups.iter().map(full_height).sum::<usize>() > height + 1;
     let gap = if is_crowded { &[][..] } else { &[Row::Blank] };
     let mut blocks: Vec<Vec<Row>> = Vec::new();
     let mut room = height;
@@ -79,13 +117,16 @@ pub(super) fn present<'g>(leaves: &Leaves, groups: &'g [Group], height: usize) -
         if room == 0 {
             break;
         }
-        let mut block = rows_of(leaves, group, *form, usize::MAX);
+        let mut block = rows_of(group, *form);
         if block.len() > room {
-            block = rows_of(leaves, group, Form::Results, usize::MAX);
+            block = rows_of(group, Form::Results);
         }
         if block.len() > room {
-            // Some of an earlier query's holders would be taken for all of them.
-            block = rows_of(leaves, group, Form::Results, if blocks.is_empty() { room } else { 1 });
+            block = block::with_title(group, Importance::Result, room);
+        }
+        // Some of an earlier query's holders would be taken for all of them.
+        if !blocks.is_empty() && block.iter().flat_map(Row::arrows).count() < block::count_essential(group) {
+            block = block::with_title(group, Importance::Result, 1);
         }
         room = room.saturating_sub(block.len() + gap.len());
         blocks.push(block);
@@ -97,21 +138,24 @@ pub(super) fn present<'g>(leaves: &Leaves, groups: &'g [Group], height: usize) -
     if rows.len() < height {
         rows.insert(0, Row::Blank);
     }
-    let is_folded = rows.iter().any(|row| matches!(row, Row::Title(_, _, folded) if *folded != Folded::Nothing));
-    Window { rows, below: Vec::new(), has_earlier, scroll_limit: if has_earlier || is_folded { usize::MAX } else { 0 } }
+    let is_folded = |row: &Row| {
+        matches!(row, Row::Title(_, Folded::Lookup(_) | Folded::Some(_) | Folded::All(_)) | Row::Counted(..))
+    };
+    let scroll_limit = if has_earlier || has_piles || rows.iter().any(is_folded) { usize::MAX } else { 0 };
+    Window { rows, below: Vec::new(), after_omission: has_earlier.then_some(0), scroll_limit }
 }
 
 /// Gives the newest query the richest form that fits, and folds earlier ones, oldest first, until all groups fit.
-fn choose_forms(leaves: &Leaves, groups: &[Group], height: usize) -> Vec<Form> {
-    let rows = |index: usize, form: Form| rows_of(leaves, &groups[index], form, usize::MAX).len() + 1;
+fn choose_forms(groups: &[Group], height: usize) -> Vec<Form> {
+    let rows = |index: usize, form: Form| rows_of(&groups[index], form).len() + 1;
     let mut forms = vec![Form::Full; groups.len()];
     let Some(newest) = groups.iter().position(Group::is_query) else { return forms };
 
     // The last group needs no blank line.
     let room = height + 1;
-    let later: usize = (0..newest).map(|index| rows(index, Form::Full)).sum();
+    let later: usize = groups[..newest].iter().map(full_height).sum();
     let earlier_title = if newest + 1 < groups.len() { 2 } else { 0 };
-    let candidates = [(Form::Spaced, earlier_title), (Form::Full, 0), (Form::Arrows, 0), (Form::Path, 0)];
+    let candidates = [(Form::Spaced, earlier_title), (Form::Full, 0), (Form::Needed, 0)];
     let fitting = candidates.into_iter().find(|(form, reserved)| later + rows(newest, *form) + reserved <= room);
     forms[newest] = fitting.map_or(Form::Results, |(form, _)| form);
 
@@ -125,10 +169,9 @@ fn choose_forms(leaves: &Leaves, groups: &[Group], height: usize) -> Vec<Form> {
     forms
 }
 
-/// Returns the rows that end `offset` rows before the end of `groups`, which are newest first. Nothing is folded.
-pub(super) fn scrolled<'g>(leaves: &Leaves, groups: &'g [Group], height: usize, offset: usize) -> Window<'g> {
-    let blocks: Vec<Vec<Row>> =
-        groups.iter().rev().map(|group| rows_of(leaves, group, Form::Full, usize::MAX)).collect();
+/// Returns the rows that end `offset` rows before the end of `groups`. Nothing is folded.
+fn scrolled(groups: &[Group], height: usize, offset: usize) -> Window<'_> {
+    let blocks: Vec<Vec<Row>> = groups.iter().rev().map(|group| rows_of(group, Form::Full)).collect();
     let mut rows = blocks.join(&Row::Blank);
     let most = rows.len().saturating_sub(height);
     let below = rows.split_off(rows.len() - offset.min(most));
@@ -136,67 +179,11 @@ pub(super) fn scrolled<'g>(leaves: &Leaves, groups: &'g [Group], height: usize, 
 
     let has_earlier = offset < most;
     if let Some(first) = rows.first_mut()
-        && let Row::Arrow(group, _) | Row::CutOff(group) = *first
+        && let Row::Arrow(group, _) = *first
     {
-        *first = Row::Title(group, None, Folded::Nothing);
+        *first = Row::Title(group, Folded::Nothing);
     }
-    Window { rows, below, has_earlier, scroll_limit: if has_earlier { usize::MAX } else { most } }
-}
-
-/// Returns at most `limit` rows of a group. If it has more, it keeps its title and its last arrows.
-fn rows_of<'g>(leaves: &Leaves, group: &'g Group, form: Form, limit: usize) -> Vec<Row<'g>> {
-    if let Some(marks) = &group.marks {
-        let fits = |room: usize| group.titles.iter().any(|title| text::width(title) <= room);
-        return if limit == 1 || room_before(leaves, marks).is_none_or(fits) {
-            vec![Row::Title(group, Some(marks), Folded::Nothing)]
-        } else {
-            vec![Row::Title(group, None, Folded::Nothing), Row::Marks(marks)]
-        };
-    }
-
-    let least = match form {
-        Form::Results => Importance::Result,
-        Form::Path => Importance::Path,
-        Form::Arrows | Form::Full | Form::Spaced => Importance::DeadEnd,
-    };
-    let mut arrows: Vec<&Arrow> = group.arrows.iter().filter(|arrow| arrow.importance >= least).collect();
-    arrows.drain(..arrows.len().saturating_sub(limit - 1));
-    let has_cut_off_row = !matches!(form, Form::Results | Form::Arrows) && group.cut_off.count > 0;
-
-    let mut rows = vec![Row::Title(group, None, count_folded(group, &arrows, has_cut_off_row))];
-    let mut stage = arrows.first().and_then(|arrow| arrow.stage);
-    let mut end_of_lookup = rows.len();
-    for arrow in arrows {
-        if form == Form::Spaced && group.has_hops && arrow.stage != stage {
-            rows.push(Row::Blank);
-        }
-        stage = arrow.stage;
-        rows.push(Row::Arrow(group, arrow));
-        if is_lookup(arrow) {
-            end_of_lookup = rows.len();
-        }
-    }
-    if has_cut_off_row {
-        rows.insert(end_of_lookup, Row::CutOff(group));
-    }
-    rows
-}
-
-fn is_lookup(arrow: &Arrow) -> bool {
-    matches!(arrow.stage, Some(Stage::Hop(_)))
-}
-
-/// Counts only arrows, so that unfolding shows as many as the title has said.
-fn count_folded(group: &Group, shown: &[&Arrow], has_cut_off_row: bool) -> Folded {
-    let count = group.arrows.len() - shown.len();
-    let lookup_count = group.arrows.iter().filter(|arrow| is_lookup(arrow)).count();
-    if count == 0 || !(group.is_query() || group.is_round) {
-        Folded::Nothing
-    } else if shown.is_empty() && !has_cut_off_row {
-        Folded::All(count)
-    } else if count == lookup_count && !shown.iter().any(|arrow| is_lookup(arrow)) {
-        Folded::Lookup(count)
-    } else {
-        Folded::Some(count)
-    }
+    // Even if all rows fit, the user has scrolled to unfold them.
+    let scroll_limit = if has_earlier { usize::MAX } else { most.max(1) };
+    Window { rows, below, after_omission: has_earlier.then_some(0), scroll_limit }
 }

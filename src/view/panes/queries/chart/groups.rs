@@ -1,10 +1,13 @@
 //! Describes the entries of the log as groups of rows: a title, and the arrows or marks that belong to it.
 
-use std::collections::BTreeSet;
+use std::{cmp::Reverse, collections::BTreeSet};
 
 use ratatui::{style::Style, text::Span};
 
-use super::arrows::{Arrow, Referrals, has_arrow, mark_path};
+use super::{
+    arrows::{Arrow, is_asked},
+    referrals::Referrals,
+};
 use crate::{
     ui::{ClickTarget, Pane, Row},
     view::{
@@ -23,7 +26,7 @@ use kadscope_engine::{
         log::{
             self, CopyChange, CopyChangeKind, DemoChange, DemoChangeKind, EntryKind, Received, Turnover, TurnoverKind,
         },
-        queries::query::Stage,
+        queries::query::{RequestReport, Stage},
     },
 };
 
@@ -35,19 +38,13 @@ pub(super) struct Group {
     pub(super) style: Style,
     pub(super) target: Option<ClickTarget>,
     pub(super) arrows: Vec<Arrow>,
-    pub(super) cut_off: CutOff,
+    /// The peers whose referrals led to the result of a query.
+    pub(super) chain: Vec<PeerId>,
     pub(super) marks: Option<Marks>,
     /// Whether the arrows are labeled with their hops.
     pub(super) has_hops: bool,
     /// Whether the demo network has reported it, about the copies of a record.
     pub(super) is_round: bool,
-}
-
-/// The requests of a lookup that had no result when it ended.
-#[derive(Clone, Copy, Default)]
-pub(super) struct CutOff {
-    pub(super) count: usize,
-    pub(super) sent: usize,
 }
 
 /// The same glyph on one or more lifelines.
@@ -61,7 +58,7 @@ pub(super) struct Marks {
 impl Group {
     /// Returns whether the group has the requests of a query.
     pub(super) fn is_query(&self) -> bool {
-        self.cut_off.count > 0 || self.arrows.iter().any(|arrow| arrow.stage.is_some())
+        self.arrows.iter().any(|arrow| arrow.stage.is_some())
     }
 }
 
@@ -75,21 +72,15 @@ pub(super) struct Narrator<'a> {
 }
 
 impl Narrator<'_> {
+    /// Returns the groups of the log, newest first.
+    pub(super) fn entries(&self) -> impl Iterator<Item = log::Group<'_>> {
+        self.scene.state.log_groups_about(self.shown_key.as_ref())
+    }
+
     pub(super) fn describe(&self, entries: &log::Group) -> Group {
-        let blank = Group {
-            at: entries.at(),
-            glyph: Span::styled("←", self.scene.theme.accent),
-            titles: Vec::new(),
-            style: Style::new(),
-            target: None,
-            arrows: Vec::new(),
-            cut_off: CutOff::default(),
-            marks: None,
-            has_hops: false,
-            is_round: false,
-        };
+        let blank = self.blank(entries.at());
         match (&entries.entries[entries.entries.len() - 1].kind, entries.query) {
-            (_, Some(query)) => self.query(query, entries, blank),
+            (_, Some(query)) => self.logged_query(query, entries, blank),
             (EntryKind::Received(newest), _) => self.received(newest, entries, blank),
             (EntryKind::Turnover(newest), _) => self.turnover(newest, entries, blank),
             (EntryKind::Copy(newest), _) => self.copy_change(newest, entries, blank),
@@ -99,7 +90,22 @@ impl Narrator<'_> {
         }
     }
 
-    fn is_own(&self, entries: &log::Group) -> bool {
+    fn blank(&self, at: Timestamp) -> Group {
+        Group {
+            at,
+            glyph: Span::styled("←", self.scene.theme.accent),
+            titles: Vec::new(),
+            style: Style::new(),
+            target: None,
+            arrows: Vec::new(),
+            chain: Vec::new(),
+            marks: None,
+            has_hops: false,
+            is_round: false,
+        }
+    }
+
+    pub(super) fn is_own(&self, entries: &log::Group) -> bool {
         entries.node() == self.scene.state.session.peer
     }
 
@@ -123,7 +129,7 @@ impl Narrator<'_> {
     pub(super) fn set_aside(&self, group: Group) -> Group {
         let style = self.scene.theme.quiet;
         let glyph = group.glyph.style(style);
-        Group { glyph, style, arrows: Vec::new(), cut_off: CutOff::default(), marks: None, ..group }
+        Group { glyph, style, arrows: Vec::new(), marks: None, ..group }
     }
 
     /// Returns a sentence about `count` nodes with the names of `nodes` if those are all, and then with their number.
@@ -139,52 +145,92 @@ impl Narrator<'_> {
         titles
     }
 
-    fn query(&self, query: &Query, entries: &log::Group, blank: Group) -> Group {
+    /// Describes a query of this node with all of its requests, whatever has happened between them.
+    pub(super) fn whole_query(&self, query: &Query) -> Group {
+        let node = self.scene.state.session.peer;
+        let mut group = Group {
+            glyph: query_status::glyph(self.scene, query),
+            titles: self.query_titles(query, node, ""),
+            target: Some(ClickTarget::Lookup(query.id, None)),
+            ..self.blank(query.started)
+        };
+        if self.followed.is_some_and(|followed| followed.id == query.id) {
+            group.style = self.scene.theme.strong;
+            self.add_arrows(&mut group, query, true, query.reports().map(|request| (node, request)));
+            self.add_next_step(&mut group);
+        }
+        group
+    }
+
+    fn logged_query(&self, query: &Query, entries: &log::Group, blank: Group) -> Group {
         let scene = self.scene;
         let is_followed = self.is_followed(entries);
+        let is_only_title = !is_followed && self.leaves.has_piles() && scene.ui.chart_scroll().is_none();
+        let suffix = if entries.is_continued() {
+            ", continued".to_owned()
+        } else if query.finished.is_some() && (query.requests == 0 || query.is_routine() || is_only_title) {
+            format!(" → {}", query_status::summary(scene, query))
+        } else {
+            String::new()
+        };
         let mut group = Group {
             glyph: query_status::glyph(scene, query),
-            titles: self.query_titles(query, entries),
+            titles: self.query_titles(query, entries.node(), &suffix),
             style: if is_followed { scene.theme.strong } else { Style::new() },
             target: self.is_listed(query, entries).then_some(ClickTarget::Lookup(query.id, None)),
             ..blank
         };
+        if is_only_title && !is_background(query) {
+            group.titles.extend(self.query_titles(query, entries.node(), ""));
+            return group;
+        }
         if !is_followed && (is_background(query) || self.is_other_key(&query.key)) {
             return self.set_aside(group);
         }
-
-        let referrals = Referrals::new(scene, self.leaves.name_width(), query, is_followed);
-        for (entry, request) in entries.requests() {
-            if has_arrow(&request) {
-                group.arrows.push(Arrow::for_sent(&referrals, entry.node, &request));
-            } else {
-                group.cut_off.count += 1;
-                group.cut_off.sent += usize::from(request.is_sent);
-            }
-        }
-        mark_path(query, &mut group.arrows);
-        sort_by_hop(&mut group, query);
+        self.add_arrows(
+            &mut group,
+            query,
+            is_followed,
+            entries.requests().map(|(entry, request)| (entry.node, request)),
+        );
         group
+    }
+
+    fn add_arrows(
+        &self,
+        group: &mut Group,
+        query: &Query,
+        is_followed: bool,
+        requests: impl Iterator<Item = (PeerId, RequestReport)>,
+    ) {
+        let referrals = Referrals::new(self.scene, self.leaves.name_width(), query, is_followed);
+        let asked = requests.filter(|(_, request)| is_asked(request));
+        group.arrows.extend(asked.map(|(from, request)| Arrow::for_sent(&referrals, from, &request)));
+        group.chain = referrals.chain;
+        self.sort_into_stairs(group, query);
     }
 
     /// Adds the next requests of a paused query to its newest group.
     pub(super) fn add_next_step(&self, group: &mut Group) {
         let Some(query) = self.followed else { return };
         group.arrows.extend(Arrow::for_next_step(self.scene, query));
-        sort_by_hop(group, query);
+        self.sort_into_stairs(group, query);
     }
 
-    fn query_titles(&self, query: &Query, entries: &log::Group) -> Vec<String> {
-        let scene = self.scene;
-        let value = query.sent_value.as_ref().map_or_default(|value| format!(" = {}", text::escape(value)));
-        let mut title = queries::name(scene, query) + &value;
-        if !self.is_own(entries) {
-            title = format!("{}: {title}", self.leaves.name(&entries.node()));
+    /// Puts the requests of each hop together, and among them the closest recipient last.
+    fn sort_into_stairs(&self, group: &mut Group, query: &Query) {
+        // Each lookup of a bootstrap counts its own hops.
+        if query.lookups.len() > 1 {
+            return;
         }
-        if entries.is_continued() {
-            title += ", continued";
-        } else if query.finished.is_some() && (query.requests == 0 || query.is_routine()) {
-            title = format!("{title}: {}", query_status::summary(scene, query));
+        group.has_hops = group.arrows.iter().any(|arrow| matches!(arrow.stage, Some(Stage::Hop(2..))));
+        group.arrows.sort_by_cached_key(|arrow| (arrow.stage, Reverse(self.leaves.distance_to(&arrow.to))));
+    }
+
+    fn query_titles(&self, query: &Query, node: PeerId, suffix: &str) -> Vec<String> {
+        let mut title = question(self.scene, query, self.leaves.width()) + suffix;
+        if node != self.scene.state.session.peer {
+            title = format!("{}: {title}", self.leaves.name(&node));
         }
         let source = query.call.as_ref().and_then(|call| call.source.as_ref());
         let with_source = source.map(|source| format!("{title} · {}", text::escape(source)));
@@ -314,12 +360,8 @@ impl Narrator<'_> {
     }
 }
 
-/// Puts the requests of each hop together. Those of a hop stay in the order of their sending.
-fn sort_by_hop(group: &mut Group, query: &Query) {
-    let is_later_hop = |arrow: &Arrow| matches!(arrow.stage, Some(Stage::Hop(2..)));
-    // Each lookup of a bootstrap counts its own hops.
-    group.has_hops = query.lookups.len() == 1 && group.arrows.iter().any(is_later_hop);
-    if group.has_hops {
-        group.arrows.sort_by_key(|arrow| arrow.stage);
-    }
+/// Returns the command that a query carries out, as in `put color = blue`.
+pub(super) fn question(scene: &Scene, query: &Query, value_width: usize) -> String {
+    let value = query.sent_value.as_ref().map(|value| text::escape_truncated(value, value_width));
+    queries::name(scene, query) + &value.map_or_default(|value| format!(" = {value}"))
 }

@@ -7,7 +7,7 @@ use ratatui::layout::Size;
 use crate::view::{
     Scene,
     diagrams::map::{Extras, LaneCount, Leaves, MAX_NAMED_LEAVES, Widths, count_nodes},
-    widgets::names,
+    widgets::{canvas::to_u16, names},
 };
 use kadscope_engine::dht::TAIL;
 
@@ -15,75 +15,79 @@ use kadscope_engine::dht::TAIL;
 const MAX_K: usize = 8;
 /// A real network of more known peers is not counted, which would slow down each frame.
 const MAX_REAL_NODES: usize = 1_000;
-/// In fewer rows, not even the `put` of two nodes has room.
-const MIN_HEIGHT: usize = 10;
-/// The rows of the headline, the names, the values and the bracket.
-const TEXT_ROWS: usize = 4;
-/// How many more rows than levels a usual tree has above the ground.
-const SPARE_FORK_ROWS: usize = 3;
+const MIN_HEIGHT: usize = 13;
+/// The rows of the headline, of the lowest tree, and of the three rows below it.
+const ROWS_ABOVE_ARROWS: usize = 8;
 /// The rows that must remain for the headline and the arrows if the tree has extras, which come richest first.
 const ROWS_BESIDE_EXTRAS: [(Extras, usize); 3] = [(Extras::Tall, 20), (Extras::Bits, 20), (Extras::Heading, 18)];
-/// A lookup among piles has several hops, which need this many more rows below a tall tree.
-const ROWS_FOR_HOPS: usize = 6;
 
+/// What the chart of a network needs.
 #[derive(Clone, Copy)]
-pub(super) struct Room {
-    height: usize,
-    /// The rows of a usual lookup once it is folded: a referral for each level, and the k closest.
-    lookup_rows: usize,
+pub(crate) struct Needs {
+    pub(crate) has_piles: bool,
+    least: Size,
+    /// The rows of a usual query without its gray requests.
+    query_rows: usize,
 }
 
-impl Room {
-    /// Returns `None` unless `space` has room for a usual lookup below a tree in which no branches are merged.
-    pub(super) fn new(space: Size, scene: &Scene) -> Option<Self> {
+impl Needs {
+    /// Returns `None` if the network gets no chart in any window.
+    pub(crate) fn new(scene: &Scene) -> Option<Self> {
         let k = scene.state.session.k.max(1);
         let limit = match k {
             ..=MAX_K if scene.knows_all_nodes() => usize::MAX,
             ..=MAX_K => MAX_REAL_NODES,
             _ => MAX_NAMED_LEAVES,
         };
-        let size = count_nodes(scene, limit)?.max(planned_size(scene));
-        if size > limit {
+        let size = count_nodes(scene, limit).unwrap_or(0).max(planned_size(scene));
+        if !(2..=limit).contains(&size) {
             return None;
         }
-        let levels = size.next_power_of_two().ilog2() as usize;
-        let room = Self { height: space.height.into(), lookup_rows: levels + k.min(size - 1) };
 
-        // A tree has at most a fork per node, and no bracket if that would span all peers.
-        let tree_rows = (levels + SPARE_FORK_ROWS).min(size + 1) - usize::from(size <= k + 1);
-        let is_tall_enough = room.height >= MIN_HEIGHT && room.fork_rows() >= tree_rows;
-        (is_tall_enough && least_width(scene, size, k) <= space.width.into()).then_some(room)
+        let far_branches = (size / k).max(1).ilog2() as usize;
+        let hops = far_branches.div_ceil(2);
+        if size <= MAX_NAMED_LEAVES {
+            let width = Widths::LEAST.total(LaneCount { leaves: size, piles: 0 });
+            let least = to_size(width, MIN_HEIGHT.min(2 * size + 6));
+            return Some(Self { has_piles: false, least, query_rows: 1 + (k + hops).min(size - 1) });
+        }
+        let id_width = if scene.knows_all_nodes() { names::demo_name_width(scene) } else { TAIL };
+        // Each branch beyond the k closest keeps a pile of its own.
+        let width = Widths::beside_piles(id_width).total(LaneCount { leaves: k + 1, piles: far_branches.max(1) });
+        Some(Self { has_piles: true, least: to_size(width.max(5 * k + 32), MIN_HEIGHT), query_rows: k + hops })
     }
 
-    /// Returns the rows that the tree may take above the ground.
-    pub(super) fn fork_rows(self) -> usize {
-        self.height.saturating_sub(TEXT_ROWS + self.lookup_rows)
+    pub(crate) fn fits(self, size: Size) -> bool {
+        self.least.width <= size.width && self.least.height <= size.height
     }
 
-    pub(super) fn extras(self, leaves: &Leaves) -> Extras {
-        let fits = |(extras, rows): &(Extras, usize)| {
-            let hop_rows = if leaves.has_piles() && *extras == Extras::Tall { ROWS_FOR_HOPS } else { 0 };
-            leaves.height(*extras) + rows + hop_rows <= self.height
-        };
+    /// Returns whether each holder and failure of a usual query has a row of its own.
+    pub(super) fn fits_without_counting(self, size: Size) -> bool {
+        !self.has_piles || ROWS_ABOVE_ARROWS + self.query_rows <= size.height.into()
+    }
+
+    /// Returns what the tree shows in a chart of this height.
+    pub(super) fn extras(self, leaves: &Leaves, height: usize) -> Extras {
+        let whole_query = 2 * self.query_rows + 4;
+        let fits = |(extras, rows): &(Extras, usize)| leaves.height(*extras) + whole_query.max(*rows) <= height;
         ROWS_BESIDE_EXTRAS.into_iter().find(fits).map_or(Extras::None, |(extras, _)| extras)
+    }
+
+    /// Returns the rows that a usual query leaves to the tree in a chart of this height.
+    pub(super) fn rows_for_tree(self, height: usize) -> usize {
+        height.saturating_sub(self.query_rows)
     }
 }
 
-/// Returns how many nodes a script with the chart can reach, so that its figure stays the same after a `spawn`.
+fn to_size(width: usize, height: usize) -> Size {
+    Size::new(to_u16(width), to_u16(height))
+}
+
+/// Returns how many nodes a demo is about to have, so that the figure stays the same while they start.
 fn planned_size(scene: &Scene) -> usize {
     match scene.script_with_chart() {
         Some(script) if scene.knows_all_nodes() => scene.demo.initial_size.saturating_add(script.spawn_count()),
+        _ if scene.demo.is_starting() => scene.demo.initial_size,
         _ => 0,
     }
-}
-
-/// Returns the width for a leaf per node, or else for this node, the k closest, and a pile per branch beyond them.
-fn least_width(scene: &Scene, size: usize, k: usize) -> usize {
-    let id_width = if scene.knows_all_nodes() { names::demo_name_width(scene) } else { TAIL };
-    let piles = if size > k + 1 { (size / k).ilog2().max(1) as usize } else { 0 };
-    let with_piles = Widths::beside_piles(id_width).total(LaneCount { leaves: size.min(k + 1), piles });
-    if size > MAX_NAMED_LEAVES {
-        return with_piles;
-    }
-    with_piles.min(Widths::LEAST.total(LaneCount { leaves: size, piles: 0 }))
 }

@@ -79,7 +79,7 @@ fn viewers_share_node_and_survive_its_restart() {
     direct.type_line("put greeting hello");
     for viewer in [&direct, &piped] {
         viewer.wait_for("acknowledged by 1 of 1 peer");
-        viewer.wait_for("Stored on 1 peer");
+        viewer.wait_for("put greeting = hello → stored");
     }
     direct.run(&format!("record {}", server.path("saved")), " REC ");
 

@@ -123,7 +123,7 @@ fn start_paused_lookup() -> Terminal {
     let mut session = Terminal::start(&["demo", "60", "--k", "4", "--seed", "7", "--latency", "0", "--expert"]);
     session.wait_for("demo, 60 nodes");
     session.type_line("pause");
-    session.run("closest coffee", "query next");
+    session.run("closest coffee", " is next");
     session
 }
 
@@ -133,7 +133,7 @@ fn steps_end_with_their_query() {
     session.run("step 30", "closest coffee: ");
     session.run("resume", "resumed: ");
     session.wait_until_hidden("PAUSED");
-    session.assert_shows("✓ closest coffee  ");
+    session.assert_shows("closest coffee → ");
     session.quit();
 }
 

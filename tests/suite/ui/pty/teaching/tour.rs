@@ -173,7 +173,7 @@ fn conclusion_says_why_put_stores_several_copies() {
     play_tour(start_tour("200", "43"), |session, number| {
         if CAPTIONS[number - 1] == "The value survived" {
             session.wait_for_wrapped(
-                "two holders are gone (×), but the other two still had it (■). That is why put stores 4",
+                "Two holders are gone (×), but the other two still had it (■). That is why put stores 4",
             );
         }
     });
@@ -223,8 +223,6 @@ fn readme_commands_give_their_results_on_normal_screen() {
         let mut session = Terminal::start(&["demo"]);
         session.wait_for(marker);
         session.type_keys("put color blue\rget color\r");
-        // The result of `get` may push this one out of the Command pane.
-        session.wait_for_in_any_frame("put color: acknowledged by 4 of 4 peers");
         session.wait_for("get color: blue (found here and at ");
 
         session.assert_hides("PAUSED");
@@ -233,6 +231,9 @@ fn readme_commands_give_their_results_on_normal_screen() {
         let screen = session.contents();
         assert!(count_visible_peers(&screen) >= 3, "{screen}");
         assert!(visible_buckets(&screen).len() >= 5, "{screen}");
+
+        // The result of `get` has pushed this one out of the Command pane.
+        session.run("log", "put color: acknowledged by 4 of 4 peers");
         session.quit();
     }
 }
@@ -295,14 +296,14 @@ fn readme_commands_show_every_holder_by_name_in_a_small_window() {
     let mut session = Terminal::start_with_size(pty_size(24, 80), KADSCOPE_BIN, &["demo"], &[]);
     session.wait_for("You know only 25");
     session.type_keys("put color blue\r");
-    session.wait_for("Stored on the 4 closest peers");
+    session.wait_for("put color = blue → stored  on 4 peers");
     session.wait_for_screen("four holders with names", |screen| screen.matches("■ n").count() == 4);
     session.assert_shows(OFFER_NOTICE);
     assert_shows_all_panes(&session);
     session.type_keys("get color\r");
     session.wait_for("blue (found");
     session.wait_for_screen("four holders in a tree with names", |screen| {
-        screen.matches("■ n").count() == 4 && screen.contains("hop 2") && screen.contains("Found “blue”")
+        screen.matches("■ n").count() == 4 && screen.contains("hop 2") && screen.contains("get color → “blue”")
     });
     session.assert_shows(OFFER_NOTICE);
     session.terminate();

@@ -49,7 +49,7 @@ fn large_window_shows_ten_peers_and_all_buckets_after_put() {
 fn small_window_shows_three_peers_all_non_empty_buckets_and_whole_result_after_put() {
     let screen = screen_after_put(24, 80);
     assert!(count_visible_peers(&screen) >= 3, "{screen}");
-    assert_eq!(visible_buckets(&screen), [0, 1, 2, 3, 4, 5, 7, 9], "{screen}");
+    assert_eq!(visible_buckets(&screen), [0, 1, 2, 3, 4, 5, 6, 7, 9], "{screen}");
     assert_facts(&unwrap_lines(&screen), "put greeting: acknowledged by 20 of 20 peers…the 20 closest nodes");
 }
 

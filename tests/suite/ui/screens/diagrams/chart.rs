@@ -1,6 +1,7 @@
 //! How the chart is drawn. `truth` checks what it says of real nodes.
 
 mod piles;
+mod reading;
 mod rows;
 mod stores;
 mod timeouts;
@@ -100,15 +101,16 @@ fn redrawn(world: World, width: u16, height: u16) -> World {
 }
 
 #[test]
-fn two_nodes_fit_at_80x24_seven_at_120x30_and_eight_at_160x45_whatever_the_key() {
-    for (peer_count, width, height) in [(1, 80, 24), (2, 147, 15), (6, 120, 30), (7, 160, 45)] {
+fn five_nodes_fit_at_80x24_and_eight_at_100x30_whatever_the_key() {
+    for (peer_count, width, height) in [(4, 80, 24), (2, 147, 15), (7, 100, 30)] {
         let mut world = with_peers(peer_count);
         for number in 1..=100 {
             world.start_query(80.0, number, Kind::Get, &format!("key{number}"));
             assert!(has_chart(&world, width, height), "{}", world.screen(width, height));
+            assert_hides(&pane(&world, width, height), "bits matched");
         }
     }
-    assert!(!has_chart(&with_peers(4), 80, 24));
+    assert!(!has_chart(&with_peers(7), 80, 24));
     assert!(!has_chart(&with_peers(8), 250, 70));
 }
 
@@ -227,12 +229,12 @@ fn headline_names_the_closest_peers_if_the_bracket_counts_others() {
     world.state.session.k = 2;
     let mut closest = world.clone();
     put(&mut closest, 80.0, 1, 2);
-    assert_shows(&pane(&closest, 200, 55), "Stored on the 2 closest peers and");
+    assert_shows(&pane(&closest, 200, 55), "when the 2 closest peers had responded");
 
     world.join(70.0, closer_peer(), multiaddr("/ip4/10.0.0.9/tcp/4001"), "kadscope/0.2.0", &[PROTOCOL]);
     put(&mut world, 80.0, 1, 2);
     let chart = pane(&world, 200, 55);
-    let headline = line_with(&chart, "Stored on the 2 closest peers (");
+    let headline = line_with(&chart, "when the 2 closest peers (");
     assert_shows(headline, "user1");
     assert_shows(headline, "user2");
 }

@@ -573,7 +573,8 @@ fn this_node_is_sorted_below_farther_peers() {
     let distance = |peer: &PeerId| Position::from_peer(peer).distance(&key.position());
     let farthest = (1..=3).map(id).max_by_key(distance).expect("there are three peers");
     assert!(distance(&farthest) > distance(&id(0)), "the lookup should start with a farther peer");
-    let pane = simulation.world.draw(120, 44, &Theme::color()).pane_text(Pane::Queries);
+    let pane =
+        simulation.world.clone().with_pane(Pane::Queries).draw(120, 44, &Theme::color()).pane_text(Pane::Queries);
     let (above, _) = pane.split_once("@ you").expect("this node should have a row");
     assert_shows(above, &format!("● {} ", simulation.world.name(&farthest)));
 }

@@ -413,7 +413,7 @@ fn large_window_has_map_at_fixed_place_below_browsed_lookup() {
         [started, complete_put()].map(|world| world.with_pane(Pane::Queries).draw(200, 55, &Theme::color()));
     assert_eq!(after.find_all("◆ key ").iter().filter(|position| position.x > 60).count(), 2, "{}", after.text());
     assert_eq!(after.find_all("all 200 nodes"), before.find_all("all 200 nodes"), "{}", after.text());
-    assert_hides(&small_put().screen(120, 36), "all 200 nodes");
+    assert_hides(&small_put().with_pane(Pane::Queries).screen(120, 34), "all 200 nodes");
 }
 
 #[test]

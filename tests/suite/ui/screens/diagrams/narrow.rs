@@ -19,7 +19,7 @@ fn ranks_show_a_gap_where_there_is_no_divider() {
     let mut simulation = Simulation::paused(Kind::Closest, "foo");
     simulation.step();
     simulation.step();
-    let short = queries_pane(&simulation.world, 100, 24);
+    let short = queries_pane(&simulation.world, 100, 23);
     assert_shows(line_with(&short, "hop 1"), "rank");
     assert_shows(line_with(&short, "hop 1"), "via");
 

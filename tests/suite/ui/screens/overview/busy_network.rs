@@ -334,7 +334,7 @@ fn narrow_pile_does_not_call_connected_peers_disconnected() {
     for number in 1..250 {
         join(&mut world, 1.0, number);
     }
-    let screens = [80, 90, 100, 110, 120].map(|width| world.screen(width, 30)).join("\n");
+    let screens = [80, 90, 100, 110, 120].map(|width| world.screen(width, 29)).join("\n");
     assert_shows(&screens, "20 kept");
     assert_hides(&screens, "20 ○");
 }

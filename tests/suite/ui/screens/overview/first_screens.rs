@@ -107,10 +107,10 @@ fn tree_of_the_key_comes_second_and_draws_the_known_peers_below_you() {
 fn first_explanation_defines_its_words() {
     let world = panes::demo_network_with_k(200, 4).after(Action::Explain);
     let overlay = |width, height| world.screen(width, height);
-    for definition in ["A bucket lists", "k: ", "α: "] {
+    for definition in ["bucket lists", "k: ", "α: "] {
         assert_shows(&overlay(120, 30), definition);
     }
-    assert_shows(&overlay(120, 30), "0·1·0");
+    assert_shows(&overlay(120, 30), "010 is");
     assert_shows(&overlay(80, 24), "k: ");
 }
 

@@ -34,8 +34,9 @@ fn busy_server() -> World {
     world
 }
 
+/// Returns the pane in a window that is too low for the chart.
 fn queries_pane(world: &World) -> String {
-    world.draw(80, 24, &Theme::color()).pane_text(Pane::Queries)
+    world.draw(147, 15, &Theme::color()).pane_text(Pane::Queries)
 }
 
 #[test]
@@ -73,15 +74,15 @@ fn find_node_requests_are_only_counted() {
 
 #[test]
 fn requests_fill_lines_that_small_lookup_leaves_and_the_rest_is_counted() {
-    let mut world = lan(1..=3);
+    let mut world = lan(1..=5);
     world.start_query(1.0, 1, Kind::Get, "a");
     world.finish_query(2.0, 1, 0, 0);
     for index in 0..8 {
         world.receive(10.0 + f64::from(index), RpcKind::GetValue, id(1), Key::new("123"), Some(Reply::Value));
     }
 
-    // This pane is too narrow for the chart.
-    assert_eq!(world.screen(84, 31).matches("fetched 123").count(), 8);
+    // This pane is too narrow for the chart of six nodes.
+    assert_eq!(world.screen(80, 31).matches("fetched 123").count(), 8);
     let small = queries_pane(&world);
     assert_shows(&small, &format!("{} more from peers", 8 - small.matches("fetched 123").count()));
 }

@@ -62,7 +62,7 @@ fn name_stands_alone_in_the_panes_and_sentences() {
         assert_shows(&text, " carol ");
         assert_hides(&text, &peer);
     }
-    assert_shows(&frame.text(), "Provided by carol.");
+    assert_shows(&frame.text(), "providers film → provided by carol");
     assert_shows(&world.screen(160, 45), "points to carol");
     assert_shows(&frame.text(), "✓ providers film: 1 peer (carol)");
 

@@ -375,12 +375,12 @@ fn cursor_is_where_next_character_goes() {
     let cursor = |world: World| world.draw(80, 24, &Theme::color()).cursor.expect("the cursor should be shown");
     let cursor_after = |line: &str| cursor(lonely().with_typed(line));
 
-    assert_eq!(cursor_after(""), (4, 21).into());
-    assert_eq!(cursor_after("get a"), (9, 21).into());
-    assert_eq!(cursor_after("get 漢字"), (12, 21).into());
+    assert_eq!(cursor_after(""), (4, 22).into());
+    assert_eq!(cursor_after("get a"), (9, 22).into());
+    assert_eq!(cursor_after("get 漢字"), (12, 22).into());
     let after_long_line = cursor_after(&"漢".repeat(100));
     assert!((70..79).contains(&after_long_line.x), "{after_long_line}");
-    assert_eq!(cursor(lonely().with_pane(Pane::Peers)), (4, 21).into(), "letters go to the prompt from a pane too");
+    assert_eq!(cursor(lonely().with_pane(Pane::Peers)), (4, 22).into(), "letters go to the prompt from a pane too");
 }
 
 #[test]

@@ -148,7 +148,7 @@ fn requests_are_described_by_what_they_are() {
 
 #[test]
 fn drawn_query_is_marked_among_several() {
-    let mut world = with_peers(3);
+    let mut world = with_peers(7);
     for (number, key) in (1..).zip(["one", "two", "three"]) {
         world.start_query(89.0, number, Kind::Get, key);
     }

@@ -1,216 +1,132 @@
-//! Draws the row of one request: its label, its arrow, its response and its time.
+//! Draws the row of one request, or of several that are counted: its label, its arrow, its response and its time.
 
-use ratatui::{
-    style::Style,
-    text::{Line, Span},
-};
+use ratatui::text::{Line, Span};
 
-use super::{Painter, Piece, choose};
+use super::{INDENT, Painter};
 use crate::view::{
-    diagrams::map::Lane,
     panes::queries::chart::{
-        arrows::{Arrow, Cargo, Importance, Outcome},
-        fold::{INDENT, Row},
+        arrows::{Arrow, Cargo, Importance},
+        block::Row,
         groups::Group,
+        shaft::{self, Piece, Response, Shaft},
     },
     widgets::{line, text},
 };
-use kadscope_engine::{dht::RpcKind, format::pluralize, state::queries::query::Stage};
+use kadscope_engine::{
+    format::{format_peer_count, pluralize},
+    state::queries::query::Stage,
+};
 
-/// Every response has its time if they have this many columns together. Those of a tree with piles need more, because
-/// their words tell the way.
+/// In a column of responses, each has its time if they have this many columns together.
 const MIN_WIDTH_FOR_TIMES: usize = 25;
-const MIN_WIDTH_FOR_TIMES_BESIDE_PILES: usize = 29;
 const STAGE_WIDTH: usize = "hop 1 ".len();
 const TIME_GAP: usize = 2;
-/// The columns that a name on an arrow needs besides its own: blanks, dashes and the head.
-const NAME_MARGIN: usize = 5;
 /// The length of an arrow between two nodes of one pile.
 const LOOP_LENGTH: usize = 2;
 
 pub(super) struct ArrowRow<'a> {
     pub(super) painter: &'a Painter<'a>,
     pub(super) group: &'a Group,
-    pub(super) arrow: &'a Arrow,
-    /// The rows above this one.
-    pub(super) above: &'a [Row<'a>],
+    /// The rows down to this one.
+    pub(super) rows: &'a [Row<'a>],
 }
 
 impl ArrowRow<'_> {
-    pub(super) fn pieces(&self) -> Vec<Piece> {
-        let (from, to) = self.ends(self.arrow);
-        let recipient = self.recipient(from, to);
-        let room = from.min(to).min(recipient.as_ref().map_or(usize::MAX, |(x, _)| *x));
-        let stage = if INDENT + STAGE_WIDTH <= room { self.stage_label() } else { None };
-        let name = self.needs_name(room).then(|| self.message_name());
-
-        // Names stand in one column, after the stages if all arrows leave room for that.
-        let name_width = self.message_name().width();
-        let ends = self.group.arrows.iter().map(|arrow| self.ends(arrow));
-        let has_two_columns = self.group.has_hops
-            && !self.painter.leaves.has_piles()
-            && ends.map(|(from, to)| from.min(to)).min() > Some(INDENT + STAGE_WIDTH + name_width);
-        let name_x =
-            if has_two_columns { INDENT + STAGE_WIDTH } else { INDENT.min(room.saturating_sub(name_width + 1)) };
-        let is_request = matches!(self.arrow.cargo, Cargo::Request(_));
-        let fits_between_lifelines = is_request && name_width + NAME_MARGIN <= self.painter.leaves.leaf_width();
-        let is_inside = fits_between_lifelines || name_width >= room || (stage.is_some() && !has_two_columns);
-        let (inside, before) = if is_inside { (name, None) } else { (None, name) };
-
-        // The blank keeps a label from touching a lifeline that it runs across.
-        let mut pieces = Vec::from_iter(stage.map(|stage| (INDENT, Line::from(stage))));
-        pieces.extend(before.map(|name| (name_x, Line::from(vec![name, Span::raw(" ")]))));
-        pieces.push(self.shaft(from, to, inside));
-        pieces.extend(recipient);
-        pieces.extend(self.response());
-        pieces
-    }
-
-    /// Returns the recipient's name, which stands beyond the head and before the next lifeline. Without it, three arrows
-    /// into a pile would seem to lead to one node. On the last lifeline, the response begins with that name.
-    fn recipient(&self, from: usize, to: usize) -> Option<Piece> {
+    pub(super) fn single(&self, arrow: &Arrow) -> Vec<Piece> {
         let Painter { scene, leaves, .. } = *self.painter;
-        if !leaves.has_piles() || to == 0 {
-            return None;
-        }
-        let mut lifelines = leaves.lanes().iter().map(Lane::x);
-        let gap = if to > from {
-            lifelines.find(|x| *x > to)? - to - 1
+        let (from, to) = self.ends(arrow);
+        let is_gray = arrow.importance < Importance::Result && (self.group.has_hops || leaves.has_piles());
+        let response = Response::new(arrow, leaves.name(&arrow.to), is_gray, scene.theme);
+
+        let column = self.painter.response_x();
+        let has_times = !leaves.has_piles() && self.painter.width - column >= MIN_WIDTH_FOR_TIMES;
+        let time = arrow.time.filter(|_| arrow.is_slow || (has_times && scene.chart_size.is_none()));
+        let time = time.map(text::format_short_duration);
+        let end = self.painter.width - time.as_ref().map_or(0, |time| text::width(time) + TIME_GAP);
+
+        let mut pieces = vec![Shaft::new(arrow, is_gray, scene.theme).draw(from, to)];
+        if leaves.has_piles() {
+            pieces.extend(response.at_head(from, to, &(self.indent() + STAGE_WIDTH..end)));
         } else {
-            to - lifelines.rfind(|x| *x < to).map_or(0, |x| x + 1)
-        };
-        let name = text::truncate(&leaves.name(&self.arrow.to), gap).into_owned();
-        let width = text::width(&name);
-        let margin = usize::from(width < gap);
-        let x = if to > from { to + 1 + margin } else { to - margin - width };
-        let style = if self.arrow.importance == Importance::DeadEnd { scene.theme.quiet } else { Style::new() };
-        Some((x, Span::styled(name, style).into()))
+            pieces.push((column, response.fit(end.saturating_sub(column))));
+        }
+        let time_style = if arrow.is_slow { scene.theme.active } else { scene.theme.quiet };
+        pieces.extend(time.map(|time| self.painter.right_aligned(time, time_style)));
+        self.with_labels(pieces, arrow)
     }
 
-    /// Returns the columns at which an arrow starts and ends. A peer that is not in the tree is at the left edge.
+    /// Draws the ends of several arrows, without the arrows.
+    pub(super) fn counted(&self, arrows: &[&Arrow]) -> Vec<Piece> {
+        let Painter { scene, leaves, width, .. } = *self.painter;
+        let Shaft { dash, style, end } = Shaft::new(arrows[0], false, scene.theme);
+        let mark = end.unwrap_or_else(|| Span::styled(if dash == "─" { "●" } else { dash }, style));
+        let mut pieces: Vec<Piece> = arrows.iter().map(|arrow| (leaves.x_of(&arrow.to), mark.clone().into())).collect();
+        let marks = shaft::extent(&pieces);
+
+        let words = format!("{} {}", format_peer_count(arrows.len()), arrows[0].counted_words());
+        let words = Line::from(Span::styled(words, mark.style));
+        let after = if leaves.has_piles() { marks.end + 1 } else { self.painter.response_x() };
+        pieces.push(match marks.start.checked_sub(words.width() + 1) {
+            Some(before) if after + words.width() > width => (before, words),
+            _ => (after, line::truncate(words, width.saturating_sub(after))),
+        });
+        self.with_labels(pieces, arrows[0])
+    }
+
+    /// Returns the columns at which an arrow starts and ends.
     fn ends(&self, arrow: &Arrow) -> (usize, usize) {
-        let [from, to] = [arrow.from, arrow.to].map(|node| self.painter.leaves.lane_of(&node).map_or(0, Lane::x));
+        let [from, to] = [arrow.from, arrow.to].map(|node| self.painter.leaves.x_of(&node));
         (from, if to == from { from + LOOP_LENGTH } else { to })
     }
 
-    /// Returns the arrows of this group that are drawn above this one, nearest first.
-    fn arrows_above(&self) -> impl Iterator<Item = &Arrow> {
-        let in_group = self.above.iter().rev().take_while(|row| !matches!(row, Row::Title(..)));
-        in_group.filter_map(|row| if let Row::Arrow(_, arrow) = row { Some(*arrow) } else { None })
+    /// The labels stand below the words of the title, unless the chart is too narrow for that.
+    fn indent(&self) -> usize {
+        let leaves = self.painter.leaves;
+        if !leaves.has_piles() && leaves.lanes()[0].x() >= INDENT + STAGE_WIDTH { INDENT } else { 0 }
     }
 
-    /// Returns how many arrows with the same label are drawn directly above this one.
-    fn index_in_stage(&self) -> usize {
-        let is_alike = |other: &&Arrow| other.stage == self.arrow.stage && other.cargo == self.arrow.cargo;
-        self.arrows_above().take_while(is_alike).count()
-    }
-
-    fn stage_label(&self) -> Option<Span<'static>> {
-        if !self.group.has_hops || self.index_in_stage() > 0 {
-            return None;
-        }
-        Some(Span::raw(match self.arrow.stage? {
-            Stage::Hop(hop) => format!("hop {hop}"),
-            Stage::Store => "store".to_owned(),
-            Stage::Check => "check".to_owned(),
-        }))
-    }
-
-    /// In a small network, every arrow has the name of its message. Otherwise, it stands once for each hop.
-    fn needs_name(&self, room: usize) -> bool {
-        !self.painter.leaves.has_piles() || room == 0 || self.index_in_stage() == usize::from(self.group.has_hops)
-    }
-
-    fn color(&self) -> Style {
-        let theme = self.painter.scene.theme;
-        match self.arrow.cargo {
-            Cargo::Request(RpcKind::PutValue | RpcKind::AddProvider) | Cargo::Values(_) => theme.mark,
-            Cargo::Request(_) => theme.accent,
-        }
-    }
-
-    fn message_name(&self) -> Span<'static> {
-        match self.arrow.cargo {
-            Cargo::Request(kind) => Span::styled(kind.word(), self.color()),
-            Cargo::Values(count) => Span::styled(pluralize(count, "value"), self.painter.scene.theme.quiet),
-        }
-    }
-
-    /// Returns the arrow itself. It carries `name` and a sender that has no leaf, as far as they fit.
-    fn shaft(&self, from: usize, to: usize, name: Option<Span<'static>>) -> Piece {
+    /// Adds the stage and the name of the message on the left, as far as they fit.
+    fn with_labels(&self, mut pieces: Vec<Piece>, arrow: &Arrow) -> Vec<Piece> {
         let Painter { scene, leaves, .. } = *self.painter;
-        let theme = scene.theme;
-        let has_responded = matches!(self.arrow.stage, Some(Stage::Hop(_)));
-        let (dash, style, end) = match self.arrow.outcome {
-            Outcome::Next => ("·", theme.active, None),
-            Outcome::Awaited => ("╌", theme.active, None),
-            Outcome::Failed => ("─", self.color(), Some(Span::styled("×", theme.bad))),
-            Outcome::Record => ("─", self.color(), Some(Span::styled("■", theme.mark))),
-            Outcome::Unseen => ("╌", theme.quiet, None),
-            Outcome::Suggested | Outcome::Other => {
-                ("─", self.color(), has_responded.then(|| Span::styled("●", theme.good)))
-            }
+        let indent = self.indent();
+        let stage = self.rows[self.rows.len() - 1].stage();
+        let has_cargo = |row: &Row| row.arrows().first().is_some_and(|other| other.cargo == arrow.cargo);
+        let is_alike = |row: &&Row| row.stage() == stage && has_cargo(row);
+        let index = self.rows.iter().rev().take_while(is_alike).count() - 1;
+        let has_stages = self.group.has_hops || (leaves.has_piles() && stage.is_some());
+
+        let name = match arrow.cargo {
+            Cargo::Request(kind) if leaves.has_piles() => Span::styled(kind.word(), scene.theme.quiet),
+            Cargo::Request(kind) => Span::styled(kind.word(), shaft::color(arrow, scene.theme)),
+            Cargo::Values(count) => Span::styled(pluralize(count, "value"), scene.theme.quiet),
+        };
+        // All names of a group stand in one column, or none does.
+        let ends = self.group.arrows.iter().map(|arrow| self.ends(arrow));
+        let room = ends.map(|(from, to)| from.min(to)).min().unwrap_or(0);
+        let above = self.rows.iter().rev().skip(index + 1).take_while(|row| !matches!(row, Row::Title(..)));
+        let alike_above: Vec<Option<Stage>> = above.filter(|row| has_cargo(row)).map(Row::stage).collect();
+        let is_named_above = alike_above.array_windows().any(|[stage, next]| stage == next);
+        let name_x = match index {
+            _ if !leaves.has_piles() && !has_stages => Some(indent.min(room.saturating_sub(name.width() + 1))),
+            _ if !leaves.has_piles() && indent + STAGE_WIDTH + name.width() < room => Some(indent + STAGE_WIDTH),
+            _ if index == usize::from(has_stages) && !is_named_above => Some(indent),
+            _ => None,
         };
 
-        let mut spans = vec![Span::styled("●", style)];
-        let mut free = from.abs_diff(to).saturating_sub(2);
-        if leaves.leaf_of(&self.arrow.from).is_none() && from > 0 {
-            let sender = Span::raw(format!(" {} ", leaves.name(&self.arrow.from)));
-            if sender.width() <= free {
-                free -= sender.width();
-                spans.push(sender);
-            }
-        }
-        if let Some(name) = name.filter(|name| name.width() + 3 <= free) {
-            free -= name.width() + 3;
-            spans.extend([Span::styled(dash, style), Span::styled(format!(" {} ", name.content), name.style)]);
-        }
-        spans.push(Span::styled(dash.repeat(free), style));
-        spans.push(Span::styled(if to > from { "▶" } else { "◀" }, style));
-
-        let x = if to > from { from } else { to + usize::from(end.is_none()) };
-        spans.extend(end);
-        if to < from {
-            spans.reverse();
-        }
-        (x, spans.into())
+        let free = shaft::extent(&pieces).start;
+        let stage = stage.filter(|_| has_stages && index == 0).map(|stage| (indent, Span::raw(label(stage))));
+        let name = name_x.filter(|x| x + name.width() < room).map(|x| (x, name));
+        // The blank keeps a label from touching a lifeline that it runs across.
+        let labels = stage.into_iter().chain(name).filter(|(x, label)| x + label.width() < free);
+        pieces.extend(labels.map(|(x, label)| (x, Line::from(vec![label, Span::raw(" ")]))));
+        pieces
     }
+}
 
-    fn response(&self) -> Vec<Piece> {
-        let Painter { scene, leaves, .. } = *self.painter;
-        let x = self.painter.response_x();
-        let width = leaves.width() - x;
-        let least = if leaves.has_piles() { MIN_WIDTH_FOR_TIMES_BESIDE_PILES } else { MIN_WIDTH_FOR_TIMES };
-        let shows_time = (width >= least && scene.chart_size.is_none()) || self.arrow.is_slow;
-        let time = if shows_time { self.arrow.time.map(text::format_short_duration) } else { None };
-        let room = width - time.as_ref().map_or(0, |time| text::width(time) + TIME_GAP);
-
-        let time_style = if self.arrow.is_slow { scene.theme.active } else { scene.theme.quiet };
-        let time = time.map(|time| self.painter.right_aligned(time, time_style));
-        [(x, line::truncate(self.sentence(room), room))].into_iter().chain(time).collect()
-    }
-
-    fn sentence(&self, room: usize) -> Line<'static> {
-        let Painter { scene, leaves, .. } = *self.painter;
-        let theme = scene.theme;
-        let Arrow { to, outcome, wordings, .. } = self.arrow;
-        let name = leaves.name(to);
-        let (separator, style) = match outcome {
-            Outcome::Awaited => {
-                let age = &wordings[0];
-                let wordings =
-                    [format!("waiting for {name}, {age}"), format!("waiting for {name}"), format!("{name}, {age}")];
-                return Span::styled(choose(&wordings, room), theme.active).into();
-            }
-            Outcome::Failed => (":", theme.bad),
-            Outcome::Next => ("", theme.active),
-            Outcome::Record => ("", theme.mark),
-            Outcome::Suggested => ("", Style::new()),
-            Outcome::Unseen => (":", theme.quiet),
-            Outcome::Other => ("", theme.quiet),
-        };
-
-        let words = choose(wordings, room.saturating_sub(text::width(&name) + separator.len() + 1));
-        Line::from(vec![Span::raw(name), Span::styled(format!("{separator} {words}"), style)])
+fn label(stage: Stage) -> String {
+    match stage {
+        Stage::Hop(hop) => format!("hop {hop}"),
+        Stage::Store => "store".to_owned(),
+        Stage::Check => "check".to_owned(),
     }
 }

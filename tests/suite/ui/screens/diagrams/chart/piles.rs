@@ -1,6 +1,6 @@
 //! The chart of a network that has more nodes than leaves.
 
-use kadscope::ui::ScreenMode;
+use crossterm::event::KeyCode;
 use kadscope_engine::event::NodeIndex;
 
 use super::{
@@ -9,7 +9,7 @@ use super::{
         simulation::{QUERY, Simulation},
         *,
     },
-    has_chart, pane, with_peers,
+    has_chart, pane, redrawn, with_peers,
 };
 
 pub(super) fn worlds() -> Vec<NamedWorld> {
@@ -44,54 +44,11 @@ fn with_query(mut world: World) -> World {
 }
 
 #[test]
-fn chart_depends_on_window_size_and_k() {
-    let demo = with_query(demo_network_with_k(200, 4));
-    assert!(has_chart(&demo, 160, 45));
-    assert!(!has_chart(&demo, 120, 30));
-    assert!(has_chart(
-        &demo.clone().with_options(UiOptions { mode: ScreenMode::Presentation, ..UiOptions::default() }),
-        120,
-        30
-    ));
-    assert!(!has_chart(&with_query(demo_network_with_k(200, 20)), 250, 70));
-
-    let mut huge = demo;
-    huge.grow_demo_network(100_000);
-    assert!(!has_chart(&huge, 160, 45));
-
+fn real_network_gets_the_chart_only_with_a_small_k() {
     let mut class = with_query(with_peers(12));
     assert!(!has_chart(&class, 200, 55));
     class.state.session.k = 8;
     assert!(has_chart(&class, 200, 55));
-}
-
-#[test]
-fn referrals_can_be_followed_by_name() {
-    for number in 0..30 {
-        let chart = pane(&put(&format!("key{number}")).world, 160, 70);
-        let mut asked = Vec::new();
-        let mut suggested = Vec::new();
-        for line in chart.lines().filter(|line| line.contains(['▶', '◀'])) {
-            let (_, response) = line.rsplit_once("  n").expect("a response begins with a name");
-            let (number, words) = response.split_once(' ').expect("a response has words");
-            let name = format!("n{number}");
-            let (before, after) = line.split_once(['▶', '◀']).expect("the line has an arrow");
-            let first_word =
-                |text: String| text.split([' ', '│', '┊']).find(|word| !word.is_empty()).map(str::to_owned);
-            let beyond_head = if line.contains('▶') {
-                first_word(after.chars().skip(1).collect())
-            } else {
-                first_word(before.chars().rev().skip(1).collect()).map(|word| word.chars().rev().collect())
-            };
-            assert_eq!(beyond_head.as_ref(), Some(&name), "{chart}");
-
-            let referrals = words.strip_prefix("suggested ").into_iter().flat_map(|names| names.split([',', ' ']));
-            suggested.extend(referrals.filter(|word| word.starts_with('n')).map(str::to_owned));
-            asked.push(name);
-        }
-        assert!(!suggested.is_empty() && suggested.iter().all(|name| asked.contains(name)), "{chart}");
-        assert_hides(&chart, "via");
-    }
 }
 
 #[test]
@@ -104,7 +61,9 @@ fn holder_in_a_pile_is_not_named_beside_you() {
     let chart = pane(&world, 160, 45);
     assert_shows(&chart, &format!("■ n{}", holder.0));
     assert_hides(line_with(&chart, "@ you"), "■");
-    assert_shows(chart.lines().skip_while(|line| !line.contains("@ you")).nth(1).unwrap_or_default(), "no copy");
+
+    world.demo.set_publisher(holder, &Key::new("color"), true);
+    assert_shows(&pane(&world, 160, 45), &format!("■ publisher n{}", holder.0));
 }
 
 #[test]
@@ -127,7 +86,7 @@ fn every_key_has_leaves_for_you_and_the_closest_and_an_arrow_per_request() {
 }
 
 #[test]
-fn requests_that_were_cut_off_share_a_row() {
+fn request_that_was_cut_off_has_an_arrow_only_if_it_was_sent() {
     let mut simulation = Simulation::start(demo_network_with_k(200, 4), Kind::Closest, Key::new("color"), 4);
     simulation.report(RpcKind::FindNode, id(150), Phase::Dialing);
     simulation.report(RpcKind::FindNode, id(151), ASKED);
@@ -135,21 +94,8 @@ fn requests_that_were_cut_off_share_a_row() {
     simulation.finish();
 
     let chart = pane(&simulation.world, 200, 70);
-    assert_shows(&chart, "2 more were not needed");
-    assert_eq!(chart.matches(['▶', '◀']).count() + 2, simulation.query().lookup_requests() as usize, "{chart}");
-}
-
-#[test]
-fn tall_lookup_folds_its_dead_ends_and_keeps_its_path() {
-    let world = put("color").world;
-    let full = pane(&world, 160, 70);
-    assert_shows(&full, "also suggested");
-    assert_hides(&full, "folded");
-
-    let folded = pane(&world, 160, 38);
-    assert_shows(line_with(&folded, "put color"), "requests folded");
-    assert_shows(&folded, "suggested");
-    assert_eq!(folded.matches("stored it").count(), 4, "{folded}");
+    assert_shows(&chart, "n151: sent, but not needed");
+    assert_eq!(chart.matches(['▶', '◀']).count() + 1, simulation.query().lookup_requests() as usize, "{chart}");
 }
 
 #[test]
@@ -185,4 +131,39 @@ fn holder_names_the_peers_that_were_asked_because_of_it() {
     world.apply(80.1, NodeEvent::RecordFound { query: QUERY, peer: Some(id(1)), value: b"blue".to_vec() });
     world.send(80.1, 1, RpcKind::GetValue, id(150), ASKED);
     assert_shows(line_with(&pane(&world, 250, 70), "suggested n150"), "n1 had");
+}
+
+#[test]
+fn other_queries_get_titles_as_far_as_the_chain_leaves_room() {
+    let mut world = put("color").world;
+    for number in 2..=12 {
+        world.start_query(85.0, number, Kind::Get, &format!("key{number}"));
+    }
+    let tall = pane(&world, 160, 70);
+    assert_eq!(tall.matches(" get key").count(), 12, "{tall}");
+    assert_shows(&tall, "✓ put color → stored on 4 peers");
+
+    let low = pane(&world, 80, 24);
+    let titles = low.matches(" get key").count() - 1;
+    assert_shows(&low, &format!("{} more running", 10 - titles));
+}
+
+#[test]
+fn earlier_query_unfolds_when_it_is_scrolled_to() {
+    let mut world = put("color").world;
+    world.start_query(85.0, 2, Kind::Get, "color");
+    assert_hides(&pane(&world, 160, 70), "stored it");
+
+    let mut world = redrawn(world, 160, 70);
+    world.press(KeyCode::PageUp);
+    assert_eq!(pane(&redrawn(world, 160, 70), 160, 70).matches("stored it").count(), 4);
+}
+
+#[test]
+fn running_query_says_whom_it_waits_for() {
+    let mut world = with_query(demo_network_with_k(200, 4));
+    world.send(87.0, 1, RpcKind::GetValue, id(1), ASKED);
+    for (width, height) in WINDOW_SIZES {
+        assert_shows(&pane(&world, width, height), "get color  waiting 3 s for n1");
+    }
 }

@@ -58,13 +58,13 @@ fn headline_no_longer_names_the_closest_peers_once_they_have_stopped() {
     let mut simulation = Simulation::start(demo_network_with_k(200, 2), Kind::Closest, Key::new("color"), 4);
     simulation.run_to_end();
     simulation.finish();
-    assert_shows(&pane(&simulation.world, 160, 70), "The 2 closest peers are");
+    assert_shows(&pane(&simulation.world, 160, 70), "→ the 2 closest peers are");
 
     for peer in simulation.closest_peers() {
         let index = simulation.world.demo.index_of(&peer).expect("a demo node");
         simulation.world.demo.set_state(index, LifecycleState::Stopped);
     }
-    assert_shows(&pane(&simulation.world, 160, 70), "Earlier: the 2 closest peers");
+    assert_shows(&pane(&simulation.world, 160, 70), "→ earlier: the 2 closest peers");
 }
 
 #[test]
