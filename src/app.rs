@@ -222,7 +222,6 @@ pub async fn replay(mut settings: Settings, source: EventSource) -> Result<ExitR
         opened = source::open(source, settings.is_presentation) => opened?,
     };
 
-    let remote = controls.remote().cloned();
     // The player runs for as long as it has controls, and `get --output` needs it after the screen has closed. This
     // clone keeps it running.
     let spare_controls = controls.clone();
@@ -238,14 +237,15 @@ pub async fn replay(mut settings: Settings, source: EventSource) -> Result<ExitR
     let mut loop_result = run_in_terminal(&mut settings, None, feed, &mut open, shutdown).await;
 
     if matches!(loop_result, Ok(ExitReason::Done))
-        && let Some(node) = &remote
+        && let Some(node) = spare_controls.remote()
         && let Err(error) = open.deliver_writes(node, &observed.current()).await
     {
         loop_result = Err(error.into());
     }
     open.report_undelivered_writes();
+    let remotes: Vec<_> = spare_controls.remotes().cloned().collect();
     drop(spare_controls);
-    if let Some(warning) = remote.and_then(|remote| remote.close()) {
+    for warning in remotes.iter().filter_map(|remote| remote.close()) {
         stderr::print_message(&warning);
     }
 

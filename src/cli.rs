@@ -122,6 +122,9 @@ enum Subcommands {
         /// Recording made with --record, `record` or `run --json`, optionally gzipped
         #[arg(value_name = "FILE", value_parser = path_parser())]
         file: PathBuf,
+        /// Recordings of further nodes, which are played beside it by their times of day
+        #[arg(value_name = "MORE", value_parser = path_parser())]
+        more: Vec<PathBuf>,
 
         /// Save the recording as a step-by-step web page instead of playing it
         #[arg(long, value_name = "FILE", value_parser = path_parser())]
@@ -239,6 +242,9 @@ struct Attach {
     /// Path to the node's socket (see `kadscope serve`), or to a recording that is still being written
     #[arg(value_name = "SOCKET|FILE", required_unless_present = "command", value_parser = path_parser())]
     place: Option<PathBuf>,
+    /// Further nodes to show in the same explorer
+    #[arg(value_name = "MORE", value_parser = path_parser())]
+    more: Vec<PathBuf>,
     /// Print the node's events as JSON Lines and read commands from standard input, instead of opening the explorer
     #[arg(long)]
     lines: bool,
@@ -252,7 +258,7 @@ struct Attach {
     #[arg(long, value_name = "DUR", value_parser = parse_duration, requires = "run")]
     timeout: Option<Duration>,
     /// Program to launch, with its arguments. It must write the node's events to standard output
-    #[arg(last = true, value_name = "COMMAND", conflicts_with = "place")]
+    #[arg(last = true, value_name = "COMMAND")]
     command: Vec<String>,
 }
 
@@ -495,10 +501,22 @@ impl Arguments {
         if is_compare && self.raw_args.first().is_some_and(|arg| arg != "compare") {
             return Err(conflict_error("options must come after `compare`, as in `kadscope compare --k 4`".to_owned()));
         }
-        match self.find_conflict().or_else(|| self.find_missing_bootstrap_peers()) {
+        let conflict = self.find_conflict().or_else(|| self.find_second_source());
+        match conflict.or_else(|| self.find_missing_bootstrap_peers()) {
             Some(message) => Err(conflict_error(message)),
             None => Ok(()),
         }
+    }
+
+    fn find_second_source(&self) -> Option<String> {
+        let option = match self.subcommand.as_ref()? {
+            Subcommands::Replay { more, html: Some(_), .. } if !more.is_empty() => "--html",
+            Subcommands::Attach(attach) if attach.place.is_some() && !attach.command.is_empty() => "-- COMMAND",
+            Subcommands::Attach(attach) if !attach.more.is_empty() && attach.lines => "--lines",
+            Subcommands::Attach(attach) if !attach.more.is_empty() && !attach.run.is_empty() => "-c",
+            _ => return None,
+        };
+        Some(format!("`{option}` takes only one source; run it once for each"))
     }
 
     /// Returns a warning if the configuration file was named explicitly but is empty, or has a setting without effect.
@@ -578,8 +596,12 @@ impl Arguments {
             Subcommands::Serve(Serve { socket, read_only, .. }) => {
                 session("kadscope serve", Network::Node, FrontEnd::Service { socket, read_only })
             }
-            Subcommands::Replay { file, html: Some(path), title } => {
+            Subcommands::Replay { file, html: Some(path), title, .. } => {
                 ready(Task::ExportRecording { recording: file, page: PageOptions { path, title } })
+            }
+            Subcommands::Replay { file, more, .. } if !more.is_empty() => {
+                let paths = [vec![file], more].concat();
+                ready(Task::Show { settings, shown: EventSource::Several { paths, is_live: false } })
             }
             Subcommands::Replay { file, .. } => ready(Task::Show { settings, shown: EventSource::Recording(file) }),
             Subcommands::Attach(attach) => ready(attach.into_task(settings)),
@@ -596,7 +618,7 @@ impl Arguments {
 
 impl Attach {
     fn into_task(self, settings: app::Settings) -> Task {
-        let Self { place, lines, run: commands, json, timeout, command } = self;
+        let Self { place, more, lines, run: commands, json, timeout, command } = self;
         let target = place.map_or(AttachTarget::Command(command), AttachTarget::Socket);
         if lines {
             return Task::Forward(target);
@@ -612,6 +634,10 @@ impl Attach {
             });
         }
         match target {
+            AttachTarget::Socket(path) if !more.is_empty() => Task::Show {
+                settings,
+                shown: EventSource::Several { paths: [vec![path], more].concat(), is_live: true },
+            },
             AttachTarget::Socket(path) => Task::Show { settings, shown: EventSource::from_path(path) },
             AttachTarget::Command(_) => Task::Show { settings, shown: EventSource::Remote(target) },
         }

@@ -272,7 +272,7 @@ fn has_effect(label: HintLabel, ui: &Ui, state: &State, demo: &DemoNetwork) -> b
         HintLabel::Sort | HintLabel::Select | HintLabel::Filter => ui.has_rows(state, demo),
         HintLabel::View => match ui.pane() {
             _ if ui.top_page().is_some() => ui.followed_query(state).is_some(),
-            Pane::Nodes => ui.nodes_view().next(state, demo) != ui.nodes_view(),
+            Pane::Nodes => demo.own.exist() || ui.nodes_view().next(state, demo) != ui.nodes_view(),
             Pane::Requests => true,
             Pane::Records => false,
             Pane::Peers | Pane::Buckets | Pane::Queries => ui.followed_query(state).is_some(),

@@ -205,6 +205,7 @@ impl Ui {
     /// network, live or recorded, provides such facts.
     pub fn oracle<'a>(&self, demo: &'a DemoNetwork) -> Oracle<'a> {
         match (demo.exists(), self.is_live()) {
+            (false, _) if demo.own.exist() => Oracle::Own(&demo.own),
             (false, _) => Oracle::None,
             (true, true) => Oracle::Demo(demo),
             (true, false) => Oracle::RecordedDemo(demo),
@@ -323,7 +324,7 @@ impl Ui {
             Action::Back => self.go_back(confirmed, state),
             Action::ToggleZoom => self.toggle_zoom(),
             Action::NextView if self.navigation.pane == Pane::Nodes && self.navigation.pages.is_empty() => {
-                self.navigation.nodes.view = self.navigation.nodes.view.next(state, demo);
+                self.show_next_nodes_view(state, demo);
             }
             Action::NextView if self.navigation.pane == Pane::Requests && self.navigation.pages.is_empty() => {
                 self.navigation.requests_view = sort::next_variant(self.navigation.requests_view);

@@ -109,6 +109,7 @@ pub struct RemoteNode(Arc<Shared>);
 /// The state that the handles share with the threads that receive events and send commands.
 struct Shared {
     place: AttachTarget,
+    source_count: usize,
     viewer_id: ViewerToken,
     /// The program that embeds the node, if it is not kadscope. Such a program accepts no commands.
     host_program: Option<String>,
@@ -129,17 +130,17 @@ struct Shared {
 }
 
 impl RemoteNode {
-    /// Connects to the node, and returns once its first event has arrived.
+    /// Connects to the node, and returns once its first event has arrived. The viewer has `source_count` sources.
     ///
     /// # Errors
     /// Returns an error if the connection cannot be established.
-    pub(crate) fn connect(place: AttachTarget) -> Result<Self, OpenError> {
+    pub(crate) fn connect(place: AttachTarget, source_count: usize) -> Result<Self, OpenError> {
         let viewer_id = ViewerToken::random();
         let mut connection = Connection::open(&place, Some(&viewer_id))?;
-        let mut feed = Feed::new()?;
+        let mut feed = Feed::new(source_count)?;
         feed.on_connected(&connection.first_line)?;
 
-        if let AttachTarget::Socket(path) = &place {
+        if let (AttachTarget::Socket(path), 1) = (&place, source_count) {
             let others = other_instances(path);
             if !others.is_empty() {
                 let commands = instances::format_attach_commands(&others);
@@ -150,6 +151,7 @@ impl RemoteNode {
         let (commands_tx, commands_rx) = channel();
         let shared = Arc::new(Shared {
             place,
+            source_count,
             viewer_id,
             host_program: connection.host_program.take(),
             spool_file: Mutex::new(feed.file()),
@@ -298,7 +300,7 @@ impl Shared {
     /// Creates an empty feed as soon as the temporary directory has room. Returns `None` if the remote is closed first.
     fn wait_for_new_feed(&self) -> Option<Feed> {
         while !self.is_closed.load(Relaxed) {
-            if let Ok(feed) = Feed::new() {
+            if let Ok(feed) = Feed::new(self.source_count) {
                 return Some(feed);
             }
             thread::sleep(RETRY_INTERVAL);

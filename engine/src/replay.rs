@@ -1,16 +1,20 @@
 //! Plays a recording in place of a network, or follows the events of a node in another process.
 //!
-//! This file opens a recording and finds the place to start. `task` plays it, `model` applies its events, and
-//! `controls` takes the user's commands.
+//! This file opens a recording and finds the place to start, and `several` opens more than one. `task` plays the
+//! `sources`, `model` applies their events, and `controls` takes the user's commands.
 
 mod controls;
 mod model;
 mod playback;
+mod several;
+mod source;
+mod sources;
 mod task;
 
 pub use controls::{ReplayControls, UNAVAILABLE_IN_REPLAY_MESSAGE};
 pub use model::ReplayModel;
 pub use playback::{LinkState, PlaybackState, PlayerCommand, SeekDirection};
+pub use several::open_several;
 
 use std::{path::Path, time::Duration};
 
@@ -25,7 +29,9 @@ use crate::{
     session::ObservedState,
     state::{DemoNetwork, State},
 };
-use task::{LiveSource, open_remote, spawn_player};
+use source::{LiveSource, Source, open_remote};
+use sources::Sources;
+use task::spawn_player;
 
 /// How long a node may take to report its initial state, even if it first starts thousands of demo nodes.
 const INITIAL_STATE_TIMEOUT: Duration = Duration::from_secs(30);
@@ -53,7 +59,7 @@ pub struct ReplaySession {
 pub fn open(path: &Path, present_lecture: bool, on_progress: &dyn Fn(u64)) -> Result<ReplaySession, OpenError> {
     let mut player = open_recording(path, on_progress)?;
     let is_lecture = present_lecture && seek_to_lecture_start(&mut player);
-    spawn_player(player, None, is_lecture)
+    spawn_player(Sources::one(Source::new(player, None)), is_lecture)
 }
 
 /// A point in a recording where a presenter would stop.
@@ -104,14 +110,14 @@ pub fn attach_to_file(path: &Path) -> Result<ReplaySession, OpenError> {
 /// # Errors
 /// Returns an error if the connection cannot be established.
 pub fn attach_to_node(place: AttachTarget) -> Result<ReplaySession, OpenError> {
-    let remote = RemoteNode::connect(place)?;
+    let remote = RemoteNode::connect(place, 1)?;
     let player = open_remote(&remote)?;
     follow(player, LiveSource::Remote(remote))
 }
 
 fn follow(mut player: Player<ReplayModel>, source: LiveSource) -> Result<ReplaySession, OpenError> {
     seek_to_first_event(&mut player)?;
-    spawn_player(player, Some(source), false)
+    spawn_player(Sources::one(Source::new(player, Some(source))), false)
 }
 
 /// Opens a recording at the node's initial state.

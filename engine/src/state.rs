@@ -16,6 +16,7 @@ pub mod log;
 mod name_index;
 mod names;
 pub mod notices;
+pub mod own;
 pub mod peers;
 pub mod previews;
 pub mod queries;

@@ -1,7 +1,6 @@
 //! Opens a recording or a remote node without blocking signals, since a pipe or a large file can take arbitrarily long.
 
 use std::{
-    io::ErrorKind,
     path::{Path, PathBuf},
     sync::{
         Arc,
@@ -17,7 +16,6 @@ use crate::{
     stderr::{PROGRESS_DELAY, ProgressLine, print_message},
 };
 use kadscope_engine::{
-    recording::OpenError,
     remote::{self, AttachTarget},
     replay::{self, ReplaySession},
 };
@@ -38,6 +36,11 @@ pub enum EventSource {
     LiveRecording(PathBuf),
     /// A node in another process.
     Remote(AttachTarget),
+    /// Several recordings, or with `is_live`, sockets and growing files.
+    Several {
+        paths: Vec<PathBuf>,
+        is_live: bool,
+    },
 }
 
 impl EventSource {
@@ -52,6 +55,7 @@ impl EventSource {
         match self {
             Self::Recording(path) | Self::LiveRecording(path) => path.display().to_string(),
             Self::Remote(place) => place.name(),
+            Self::Several { paths, .. } => format!("any of {} paths", paths.len()),
         }
     }
 
@@ -61,7 +65,7 @@ impl EventSource {
             Self::Recording(path) | Self::LiveRecording(path) => {
                 path.file_name().unwrap_or(path.as_os_str()).display().to_string()
             }
-            Self::Remote(place) => place.name(),
+            Self::Remote(_) | Self::Several { .. } => self.name(),
         }
     }
 }
@@ -86,26 +90,18 @@ pub(super) async fn open(mut source: EventSource, is_presentation: bool) -> Resu
     let mut progress = ProgressLine::new();
     loop {
         let result = try_open(source.clone(), is_presentation, &mut progress).await;
-        let is_waiting = matches!(&result, Err(Error::ReadEvents { reason, .. }) if is_not_running(reason));
+        let is_waiting = matches!(&result, Err(Error::ReadEvents { reason, .. }) if reason.is_not_running());
         let path = match &source {
             EventSource::LiveRecording(path) | EventSource::Remote(AttachTarget::Socket(path)) if is_waiting => {
-                path.clone()
+                Some(path.clone())
             }
+            EventSource::Several { is_live: true, .. } if is_waiting => None,
             _ => return result,
         };
 
         progress.show(&format!("waiting for a program at {}", source.short_name()));
         sleep(RETRY_INTERVAL).await;
-        source = EventSource::from_path(path);
-    }
-}
-
-/// Returns whether an error means that the observed program has not started yet.
-fn is_not_running(error: &OpenError) -> bool {
-    match error {
-        OpenError::NotFound => true,
-        OpenError::NotConnected(error) => matches!(error.kind(), ErrorKind::NotFound | ErrorKind::ConnectionRefused),
-        _ => false,
+        source = path.map_or(source, EventSource::from_path);
     }
 }
 
@@ -122,10 +118,20 @@ async fn try_open(
 
     let bytes_unpacked = Arc::new(AtomicU64::new(0));
     let counter = Arc::clone(&bytes_unpacked);
-    let mut task = spawn_blocking(move || match source {
-        EventSource::Recording(file) => replay::open(&file, is_presentation, &|bytes| counter.store(bytes, Relaxed)),
-        EventSource::LiveRecording(file) => replay::attach_to_file(&file),
-        EventSource::Remote(place) => replay::attach_to_node(place),
+    let mut task = spawn_blocking(move || {
+        let name = source.name();
+        let opened = match source {
+            EventSource::Recording(file) => {
+                replay::open(&file, is_presentation, &|bytes| counter.store(bytes, Relaxed))
+            }
+            EventSource::LiveRecording(file) => replay::attach_to_file(&file),
+            EventSource::Remote(place) => replay::attach_to_node(place),
+            EventSource::Several { paths, is_live } => {
+                return replay::open_several(paths, is_live)
+                    .map_err(|(path, error)| (path.display().to_string(), error));
+            }
+        };
+        opened.map_err(|error| (name, error))
     });
 
     let result = loop {
@@ -138,7 +144,7 @@ async fn try_open(
             print_message(&format!("{name}: {SILENT_SOCKET_HINT}"));
         }
     };
-    result.map_err(|reason| Error::ReadEvents { file: name, reason })
+    result.map_err(|(file, reason)| Error::ReadEvents { file, reason })
 }
 
 fn format_progress(name: &str, bytes_unpacked: u64) -> String {

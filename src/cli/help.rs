@@ -152,6 +152,9 @@ pub(super) const ATTACH_EXAMPLES: &str = r#"Examples:
   # Attach to a node on this machine
   kadscope attach ~/node.socket
 
+  # Show several nodes in one chart
+  kadscope attach a.socket b.socket
+
   # Run one command on the node and exit
   kadscope attach ~/node.socket -c "get greeting"
 

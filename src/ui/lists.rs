@@ -6,6 +6,7 @@ pub(crate) mod lookup;
 pub(super) mod movement;
 pub mod node_list;
 pub mod orders;
+pub mod own_nodes;
 pub(crate) mod peers;
 pub mod requests;
 pub(super) mod rows;
@@ -37,6 +38,7 @@ impl Ui {
             (Pane::Buckets, None) => self.bucket_rows(anchor, state, demo).without_items(),
             (Pane::Buckets, Some(cpl)) => self.bucket_peer_rows(cpl, anchor, state, demo).without_items(),
             (Pane::Queries, _) => self.query_rows(anchor, state, demo).without_items(),
+            (Pane::Nodes, _) if self.lists_own_nodes(demo) => self.own_rows(&demo.own, anchor),
             (Pane::Nodes, _) => match self.visible_crawl(state, demo) {
                 None => NodeList::new(self, state, demo).rows(anchor).without_items(),
                 Some(Some(crawl)) => CrawlList::new(crawl, self, state, demo).rows(anchor).without_items(),
@@ -53,6 +55,7 @@ impl Ui {
             Pane::Peers => state.peers.len(),
             Pane::Buckets => state.buckets.entry_count(),
             Pane::Queries => state.queries.len(),
+            Pane::Nodes if self.lists_own_nodes(demo) => demo.own.nodes.len() + demo.own.queries.len(),
             Pane::Nodes => match self.visible_crawl(state, demo) {
                 None => demo.nodes.len(),
                 Some(crawl) => crawl.map_or(0, |crawl| crawl.peers.len()),

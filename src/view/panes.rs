@@ -66,7 +66,7 @@ pub(super) fn arrange(body: Rect, usual_height: u16, window: Rect, scene: &Scene
 /// about what the column would lose.
 fn left_width(body: Rect, scene: &Scene) -> u16 {
     let usual = PaneAreas::usual_left_width(body);
-    let Some(needs) = Needs::new(scene).filter(|_| !scene.hides.previews) else { return usual };
+    let Some(needs) = Needs::new(&scene.for_chart()).filter(|_| !scene.hides.previews) else { return usual };
     let least = if needs.has_piles { LEFT_WIDTH_BESIDE_PILES } else { LEFT_WIDTH_BESIDE_LEAVES };
     let roomy = body.width.saturating_sub(ROOMY_CHART_WIDTH).clamp(MIN_LIST_WIDTH, usual);
     let fits = |left: &u16| needs.fits(Size::new(body.width - left - 4, body.height.saturating_sub(FRAME_HEIGHT)));

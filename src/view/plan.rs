@@ -165,7 +165,7 @@ fn divide(window: Rect, scene: &Scene, arrangement: Arrangement, notice: u16) ->
         header: header::height(scene, window.width),
         card: card::height(scene, window),
         notice,
-        has_piles: Needs::new(scene).is_some_and(|needs| needs.has_piles),
+        has_piles: Needs::new(&scene.for_chart()).is_some_and(|needs| needs.has_piles),
     };
     match arrangement {
         Arrangement::TooSmall => Areas::default(),

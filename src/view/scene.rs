@@ -72,6 +72,19 @@ impl<'a> Scene<'a> {
         Self { shows_ids: true, ..*self }
     }
 
+    /// Returns the scene that the chart draws. With several sources, it is that of the node which has run the latest or
+    /// the chosen query, with the log and the peers of all.
+    pub(super) fn for_chart(&self) -> Self {
+        let own = &self.demo.own;
+        let index = if self.ui.selected_query().is_some() { own.current } else { own.latest_asker() };
+        own.joint_state(index).map_or(*self, |state| Self { state, now: own.nodes[index].now, ..*self })
+    }
+
+    /// Returns whether the state is that of the node whose queries a click would open.
+    pub(super) fn is_current_node(&self) -> bool {
+        self.demo.own.index_of(&self.state.session.peer).is_none_or(|index| index == self.demo.own.current)
+    }
+
     /// Returns the script whose caption has the chart below it.
     pub(super) fn script_with_chart(&self) -> Option<&'a Script> {
         self.chart_size.and(self.ui.active_script())

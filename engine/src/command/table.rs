@@ -170,7 +170,7 @@ pub const COMMANDS: &[CommandSpec] = &[
         OptionSpec { name: "--parallel", about: "peers to query at a time [default: 128]" },
         OptionSpec { name: "--limit", about: "max peers to visit [default: 50,000]" },
     ]),
-    command("be", Group::Demo, Needs::Demo, "switch to another demo node and run commands on it", |args| {
+    command("be", Group::Demo, Needs::Demo, "switch to another node of the demo or the viewer", |args| {
         let (node, disjoint_paths) = args.with_flag("--disjoint-paths", ArgumentReader::node)?;
         Ok(Demo(DemoCommand::Be { node, disjoint_paths }))
     })

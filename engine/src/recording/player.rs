@@ -42,6 +42,8 @@ const MAX_CLOCK_READINGS: usize = 1_000;
 const EVENTS_PER_UPDATE: u64 = 1_000;
 /// How often the indexer checks a growing file for new events.
 const GROWTH_POLL_INTERVAL: Duration = Duration::from_millis(50);
+/// Each further player adds to that interval, up to this factor.
+const MAX_POLL_SLOWDOWN: usize = 5;
 /// How often a seek checks whether the indexer has reached its target.
 const INDEX_POLL_INTERVAL: Duration = Duration::from_millis(1);
 
@@ -94,8 +96,13 @@ pub struct Overview {
 }
 
 impl Overview {
+    /// Creates the overview of a recording without events.
+    pub(crate) fn empty() -> Self {
+        Self { micros_per_mark: INITIAL_MICROS_PER_MARK, ..Self::default() }
+    }
+
     /// Adds a mark to the timeline, halving the resolution as often as is needed to fit it in.
-    fn add_mark(&mut self, at: Timestamp, mark: TimelineMark) {
+    pub(crate) fn add_mark(&mut self, at: Timestamp, mark: TimelineMark) {
         let offset_micros = at.0.saturating_sub(self.start.0);
         while offset_micros / self.micros_per_mark >= MAX_TIMELINE_MARKS as u64 {
             self.marks = self.marks.chunks(2).map(|pair| pair.iter().copied().max().unwrap_or_default()).collect();
@@ -196,6 +203,11 @@ impl<S: Replayable> Player<S> {
         Ok(Self { index, indexer_thread, cursor, followed: None })
     }
 
+    /// Limits the player to its part of the checkpoints and the polling, which `count` players share.
+    pub fn share_budget(&self, count: usize) {
+        self.index.lock().player_count = count.max(1);
+    }
+
     /// Checks for events that have been appended to a followed file.
     pub fn poll_new_events(&mut self) {
         if self.followed.is_some() {
@@ -261,6 +273,11 @@ impl<S: Replayable> Player<S> {
     /// Applies the next event. Returns `false` at the end of the recording.
     pub fn step(&mut self) -> bool {
         self.cursor.step().is_some()
+    }
+
+    /// Like [`Self::step`], but returns what the event means.
+    pub(crate) fn step_to_milestone(&mut self) -> Option<Milestone> {
+        self.cursor.step()
     }
 
     /// Seeks to the end of the recording.
@@ -360,6 +377,8 @@ fn read_fingerprint(file: &Arc<File>) -> io::Result<Vec<u8>> {
 struct Index<S> {
     checkpoints: Vec<Checkpoint<S>>,
     max_checkpoints: usize,
+    /// How many players share the limits.
+    player_count: usize,
     /// The number of events between two checkpoints.
     checkpoint_spacing: u64,
     overview: Overview,
@@ -373,8 +392,9 @@ impl<S: Replayable> Index<S> {
         Self {
             checkpoints: vec![first_checkpoint],
             max_checkpoints,
+            player_count: 1,
             checkpoint_spacing: INITIAL_CHECKPOINT_SPACING,
-            overview: Overview { micros_per_mark: INITIAL_MICROS_PER_MARK, ..Overview::default() },
+            overview: Overview::empty(),
             last_event_read_at: Instant::now(),
             last_event_age: Duration::ZERO,
         }
@@ -384,8 +404,10 @@ impl<S: Replayable> Index<S> {
     fn add_checkpoint(&mut self, checkpoint: Checkpoint<S>) {
         self.checkpoints.push(checkpoint);
         let item_count: usize = self.checkpoints.iter().map(|checkpoint| checkpoint.state.item_count()).sum();
-        let limit = if item_count > MAX_CHECKPOINT_ITEMS { MIN_CHECKPOINTS } else { self.max_checkpoints };
-        if self.checkpoints.len() > limit {
+        let is_heavy = item_count * self.player_count > MAX_CHECKPOINT_ITEMS;
+        let limit = if is_heavy { MIN_CHECKPOINTS } else { self.max_checkpoints };
+        // The first checkpoint has no state yet.
+        if self.checkpoints.len() > (limit / self.player_count).max(2) {
             self.checkpoints = self.checkpoints.drain(..).step_by(2).collect();
             self.checkpoint_spacing *= 2;
         }
@@ -442,7 +464,8 @@ impl<S: Replayable, R: Iterator<Item = PositionedItem>> Indexer<S, R> {
                 }
                 // From now on, events are read right after they are written.
                 self.last_event_age = Duration::ZERO;
-                thread::sleep(GROWTH_POLL_INTERVAL);
+                let slowdown = index.lock().player_count.min(MAX_POLL_SLOWDOWN);
+                thread::sleep(GROWTH_POLL_INTERVAL * u32::try_from(slowdown).unwrap_or(1));
             }
         }
     }

@@ -100,6 +100,9 @@ pub enum OpenError {
     TimedOut { limit: std::time::Duration, last_error: Option<String> },
     #[error("the node exited or closed the connection, as it does if a reader falls far behind")]
     Closed,
+    /// The source does not belong with the others of a viewer.
+    #[error("{0}")]
+    Unrelated(String),
     #[error("no such file or socket; is the node running?")]
     NotFound,
     #[error("only a regular, uncompressed file can be followed as it grows; use `kadscope replay` instead")]
@@ -120,6 +123,19 @@ pub enum OpenError {
     InvalidFirstLine(DecodeError),
     #[error("not a recording: line 1 does not identify the recorded node")]
     MissingNode,
+}
+
+impl OpenError {
+    /// Returns whether the error means that the observed program has not started yet.
+    pub fn is_not_running(&self) -> bool {
+        match self {
+            Self::NotFound => true,
+            Self::NotConnected(error) => {
+                matches!(error.kind(), io::ErrorKind::NotFound | io::ErrorKind::ConnectionRefused)
+            }
+            _ => false,
+        }
+    }
 }
 
 /// Opens a file, and checks that it is a recording.

@@ -24,11 +24,17 @@ const MAX_SPOOL_BYTES: u64 = 4 << 30;
 pub(super) struct Feed {
     seam: LineStitcher,
     spool: Spool,
+    max_bytes: u64,
 }
 
 impl Feed {
-    pub(super) fn new() -> Result<Self, OpenError> {
-        Ok(Self { seam: LineStitcher::default(), spool: Spool::new()? })
+    /// Creates one of `source_count` feeds, which share the limit on their size.
+    pub(super) fn new(source_count: usize) -> Result<Self, OpenError> {
+        Ok(Self {
+            seam: LineStitcher::default(),
+            spool: Spool::new()?,
+            max_bytes: MAX_SPOOL_BYTES / source_count as u64,
+        })
     }
 
     pub(super) fn file(&self) -> Arc<File> {
@@ -36,7 +42,7 @@ impl Feed {
     }
 
     pub(super) fn is_full(&self) -> bool {
-        self.spool.bytes_written() >= MAX_SPOOL_BYTES
+        self.spool.bytes_written() >= self.max_bytes
     }
 
     /// Handles the first line of a new connection, and adds a notice that says whether events were missed.

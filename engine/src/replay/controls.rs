@@ -1,8 +1,8 @@
 //! The handle through which the user interface controls a replay, and the node behind it if there is one.
 
 use std::sync::{
-    Arc,
-    atomic::{AtomicU64, Ordering::Relaxed},
+    Arc, OnceLock,
+    atomic::{AtomicU64, AtomicUsize, Ordering::Relaxed},
 };
 
 use tokio::sync::mpsc;
@@ -24,8 +24,25 @@ pub const UNAVAILABLE_IN_REPLAY_MESSAGE: &str = "not possible in a recording, be
 #[derive(Clone)]
 pub struct ReplayControls {
     pub(super) player: mpsc::Sender<PlayerCommand>,
-    pub(super) remote: Option<RemoteNode>,
+    pub(super) selection: Arc<Selection>,
     pub(super) clock: DisplayClock,
+}
+
+/// Which source is shown and gets the commands.
+pub(super) struct Selection {
+    current: AtomicUsize,
+    /// The node of each source that has one, once it has been reached.
+    pub(super) remotes: Vec<OnceLock<RemoteNode>>,
+}
+
+impl Selection {
+    pub(super) fn new(count: usize, current: usize) -> Self {
+        Self { current: current.into(), remotes: vec![OnceLock::new(); count] }
+    }
+
+    pub(super) fn current(&self) -> usize {
+        self.current.load(Relaxed)
+    }
 }
 
 impl ReplayControls {
@@ -41,13 +58,22 @@ impl ReplayControls {
     }
 
     pub fn control_player(&self, command: PlayerCommand) {
+        // A command that is pasted after `be` must already go to the new node.
+        if let PlayerCommand::Select(index) = command {
+            self.selection.current.store(index, Relaxed);
+        }
         // A lost key press does no harm.
         let _ = self.player.try_send(command);
     }
 
     /// Returns the node in another process that the events come from, if any.
     pub fn remote(&self) -> Option<&RemoteNode> {
-        self.remote.as_ref()
+        self.selection.remotes.get(self.selection.current())?.get()
+    }
+
+    /// Returns the nodes of all sources.
+    pub fn remotes(&self) -> impl Iterator<Item = &RemoteNode> {
+        self.selection.remotes.iter().filter_map(OnceLock::get)
     }
 
     /// Returns whether the events of the remote node are being saved to a file.

@@ -1,7 +1,11 @@
 //! Rebuilds the states of the observed nodes and the demo network from a recording. This mirrors what a live
 //! session does.
 
-use std::{collections::HashMap, sync::Arc, time::SystemTime};
+use std::{
+    collections::HashMap,
+    sync::Arc,
+    time::{Duration, SystemTime},
+};
 
 use crate::{
     command::{Command, Context, Effect, NodeCommand, effect_of, is_pacing_line, parse, parse_node_index},
@@ -14,12 +18,15 @@ use crate::{
         DemoNetwork, Query, State,
         demo::{DemoNode, LifecycleState},
         notices::NoticeKind,
+        own::RunHistory,
         queries::lookup::RuleSet,
     },
 };
 
 /// The multihash code of SHA-256.
 const SHA2_256: u64 = 0x12;
+/// A script quits within this time of its last result.
+const SCRIPT_EXIT_TIME: Duration = Duration::from_secs(1);
 
 /// The stages that a query has reached.
 #[derive(Clone, Copy, Default)]
@@ -69,6 +76,9 @@ pub struct ReplayModel {
     demo: Arc<DemoNetwork>,
     /// The start time of the current session. A file can contain several sessions, one after another.
     session_start: Option<SystemTime>,
+    history: Arc<RunHistory>,
+    last_event_at: Timestamp,
+    last_result_at: Option<Timestamp>,
     /// The progress of each running query.
     progress: HashMap<QueryId, QueryProgress>,
     /// The latest command that changes the demo network if it succeeds.
@@ -110,6 +120,23 @@ impl ReplayModel {
 
     pub(super) fn command_count(&self) -> usize {
         self.command_count
+    }
+
+    pub(super) fn history(&self) -> &Arc<RunHistory> {
+        &self.history
+    }
+
+    /// Returns the empty state for a file that the next run of the node writes.
+    pub(super) fn successor(&self) -> Self {
+        let mut ended = self.clone();
+        ended.end_run();
+        Self { history: ended.history, ..Self::default() }
+    }
+
+    fn end_run(&mut self) {
+        let Some(state) = self.shared_state() else { return };
+        let is_script = self.last_result_at.take().is_some_and(|at| self.last_event_at.since(at) < SCRIPT_EXIT_TIME);
+        Arc::make_mut(&mut self.history).end_run(&state, self.last_event_at, is_script);
     }
 
     fn observed_peer(&self) -> Option<PeerId> {
@@ -164,6 +191,11 @@ impl ReplayModel {
     fn on_session(&mut self, session: &SessionInfo) {
         let is_new_session = self.session_start.zip(session.started).is_some_and(|(before, now)| before != now);
         self.session_start = session.started.or(self.session_start);
+        let last_start = self.history.runs.last().map(|run| run.started);
+        if let Some(started) = session.started.filter(|started| last_start != Some(*started) && !session.is_demo()) {
+            self.end_run();
+            Arc::make_mut(&mut self.history).begin_run(started, session.peer);
+        }
         if self.demo.exists() && (is_new_session || !session.is_demo()) {
             // The file continues with another session, so the demo network and its nodes are gone.
             self.demo = Arc::default();
@@ -325,8 +357,10 @@ impl Replayable for ReplayModel {
                 guests.on_disconnected(NodeIndex::FIRST, peer);
                 guests.on_dial_failed(peer);
             }
+            Event::CommandFinished { .. } => self.last_result_at = Some(at),
             _ => {}
         }
+        self.last_event_at = at;
 
         if let Some(node) = self.visited.last_mut() {
             let state = Arc::make_mut(&mut node.state);
@@ -381,7 +415,7 @@ fn node_command(line: &str) -> Option<NodeCommand> {
 }
 
 /// Returns a peer ID that no real node has.
-fn placeholder_peer_id(node_index: NodeIndex) -> PeerId {
+pub(super) fn placeholder_peer_id(node_index: NodeIndex) -> PeerId {
     let mut digest = [0; 32];
     digest[..8].copy_from_slice(&(node_index.0 as u64).to_be_bytes());
     let hash = libp2p::multihash::Multihash::wrap(SHA2_256, &digest);

@@ -91,6 +91,8 @@ pub enum PlayerCommand {
     SeekPercent(u8),
     Start,
     End,
+    /// Show the source with this index.
+    Select(usize),
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]

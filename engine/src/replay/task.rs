@@ -1,10 +1,6 @@
 //! The task that plays a recording, and publishes the resulting states and its position.
 
-use std::{
-    path::{Path, PathBuf},
-    sync::Arc,
-    time::Duration,
-};
+use std::{sync::Arc, time::Duration};
 
 use tokio::{
     runtime::Handle,
@@ -15,14 +11,13 @@ use tokio::{
 };
 
 use super::{
-    LinkState, PlaybackState, PlayerCommand, ReplayControls, ReplayModel, ReplaySession, SeekDirection,
-    controls::DisplayClock, seek_to_initial_state,
+    PlaybackState, PlayerCommand, ReplayControls, ReplaySession, SeekDirection, controls::DisplayClock,
+    sources::Sources,
 };
 use crate::{
     command::SPEED_EXPONENTS,
     dht::Timestamp,
-    recording::{Milestone, OpenError, Player},
-    remote::{RemoteNode, other_recordings},
+    recording::{Milestone, OpenError},
     session::ObservedState,
     state::{DemoNetwork, State},
 };
@@ -31,7 +26,8 @@ use crate::{
 const PLAYER_QUEUE_CAPACITY: usize = 16;
 /// The time between frames while playing.
 const FRAME_INTERVAL: Duration = Duration::from_millis(33);
-/// The time between frames while paused. These frames show how much of the recording has been read.
+/// The time between frames while paused. These frames show how much of the recording has been read. Several sources
+/// have it while they play too.
 const PAUSED_FRAME_INTERVAL: Duration = Duration::from_millis(100);
 /// How long the player may apply events before it checks for commands again.
 const FRAME_BUDGET: Duration = Duration::from_millis(20);
@@ -40,55 +36,36 @@ const EVENTS_PER_BATCH: usize = 64;
 /// How often to check whether a followed file was replaced.
 const REPLACEMENT_CHECK_INTERVAL: Duration = Duration::from_millis(500);
 
-/// The source of new events for a recording that is still growing.
-pub(super) enum LiveSource {
-    /// A file that another process is writing.
-    File(PathBuf),
-    Remote(RemoteNode),
-}
+/// While nothing happens, the ages and the problems of several nodes are brought up to date this often.
+const OWN_NODES_INTERVAL: Duration = Duration::from_secs(1);
 
-pub(super) fn open_remote(remote: &RemoteNode) -> Result<Player<ReplayModel>, OpenError> {
-    Player::follow_file(remote.spool_file(), Duration::ZERO, ReplayModel::default())
-}
-
-/// Spawns the task that plays the recording from the player's current position.
-pub(super) fn spawn_player(
-    player: Player<ReplayModel>,
-    source: Option<LiveSource>,
-    is_lecture: bool,
-) -> Result<ReplaySession, OpenError> {
-    let state = player.state().shared_state().ok_or(OpenError::MissingNode)?;
-    let (state_tx, state_rx) = watch::channel(state);
+/// Spawns the task that plays the sources from their current position.
+pub(super) fn spawn_player(sources: Sources, is_lecture: bool) -> Result<ReplaySession, OpenError> {
+    let model = sources.current().player.state();
+    let (state_tx, state_rx) = watch::channel(model.shared_state().ok_or(OpenError::MissingNode)?);
     let (selected_tx, observed) = watch::channel(state_rx);
-    let (demo_tx, demo) = watch::channel(player.state().demo().clone());
+    let (demo_tx, demo) = watch::channel(model.demo().clone());
     let (playback_tx, playback_rx) = watch::channel(PlaybackState::default());
     let (commands_tx, commands_rx) = mpsc::channel(PLAYER_QUEUE_CAPACITY);
 
-    let clock = DisplayClock::new(player.position().time);
-
-    let (source_name, remote) = match &source {
-        Some(LiveSource::File(path)) => (Some(describe_followed_file(path).into()), None),
-        Some(LiveSource::Remote(remote)) => (Some(remote.name().into()), Some(remote.clone())),
-        None => (None, None),
-    };
-    let playback = PlaybackState {
-        is_playing: !is_lecture,
-        is_live: source.is_some(),
-        is_lecture,
-        source_name,
-        ..PlaybackState::default()
-    };
-
+    let clock = DisplayClock::new(sources.time());
+    let selection = Arc::clone(&sources.selection);
     let mut replay_task = ReplayTask {
-        published_event: Some(player.position().events),
-        published_demo: Arc::clone(player.state().shared_demo()),
-        player,
+        time: sources.time(),
+        published: None,
+        published_demo: Arc::clone(model.shared_demo()),
         state_tx,
         demo_tx,
-        playback,
+        playback: PlaybackState {
+            is_playing: !is_lecture,
+            is_live: sources.are_live(),
+            is_lecture,
+            source_name: sources.current().name().map(Arc::from),
+            ..PlaybackState::default()
+        },
         playback_tx,
         clock: clock.clone(),
-        source,
+        sources,
         last_advance: Instant::now(),
         last_replacement_check: Instant::now(),
     };
@@ -100,50 +77,34 @@ pub(super) fn spawn_player(
         drop(selected_tx);
     });
 
-    let controls = ReplayControls { player: commands_tx, remote, clock };
+    let controls = ReplayControls { player: commands_tx, selection, clock };
     Ok(ReplaySession { task, observed: ObservedState::new(observed), demo, controls, playback: playback_rx })
 }
 
-/// Returns the name of a followed file, along with the files that other instances of the program record to.
-fn describe_followed_file(path: &Path) -> String {
-    let others = other_recordings(path);
-    let other_names: Vec<_> = others.iter().filter_map(|other| other.file_name()?.to_str()).collect();
-    let name = path.display();
-    if other_names.is_empty() { name.to_string() } else { format!("{name} (also: {})", other_names.join(", ")) }
+/// What the published states depend on.
+#[derive(Clone, Copy, PartialEq, Eq)]
+struct Publication {
+    event_count: u64,
+    selected: usize,
+    /// The displayed time of several sources, in steps of [`OWN_NODES_INTERVAL`].
+    period: u128,
 }
 
-/// Opens the file that has replaced the one that `current` follows.
-///
-/// If the new file continues the same session, the state carries over.
-fn follow_replacement(current: &mut Player<ReplayModel>, path: &Path) -> Result<Player<ReplayModel>, OpenError> {
-    let mut replacement = Player::follow(path, ReplayModel::default())?;
-    replacement.seek_to_event(1);
-
-    // Apply what is left of the old file.
-    current.poll_new_events();
-    while current.step() {}
-
-    let session_id =
-        |player: &Player<ReplayModel>| player.state().state().map(|state| (state.session.peer, state.session.started));
-    let is_continuation =
-        session_id(&replacement) == session_id(current) && replacement.position().time >= current.position().time;
-    if is_continuation { Player::follow(path, current.state().clone()) } else { Ok(replacement) }
-}
-
-/// Plays a recording, and publishes the states and the position.
+/// Plays the sources, and publishes the states and the position.
 struct ReplayTask {
-    player: Player<ReplayModel>,
+    sources: Sources,
+    /// The displayed time, on the shared timeline.
+    time: Timestamp,
     state_tx: watch::Sender<Arc<State>>,
     demo_tx: watch::Sender<DemoNetwork>,
     /// The playback state to publish next.
     playback: PlaybackState,
     playback_tx: watch::Sender<PlaybackState>,
     clock: DisplayClock,
-    source: Option<LiveSource>,
     last_advance: Instant,
     last_replacement_check: Instant,
-    /// The number of events in the published state, or `None` if that state is outdated.
-    published_event: Option<u64>,
+    /// This is `None` if the published states are outdated.
+    published: Option<Publication>,
     /// The published demo network. It has thousands of nodes and rarely changes, so it is only copied when it does.
     published_demo: Arc<DemoNetwork>,
 }
@@ -153,8 +114,9 @@ impl ReplayTask {
         loop {
             self.publish();
 
-            let interval = if self.playback.is_playing { FRAME_INTERVAL } else { PAUSED_FRAME_INTERVAL };
-            let is_reading = self.source.is_some() || !self.playback.is_fully_read;
+            let is_smooth = self.playback.is_playing && !self.sources.are_several();
+            let interval = if is_smooth { FRAME_INTERVAL } else { PAUSED_FRAME_INTERVAL };
+            let is_reading = self.sources.are_live() || !self.playback.is_fully_read;
             select! {
                 command = commands.recv() => match command {
                     Some(command) => self.on_command(command),
@@ -169,14 +131,15 @@ impl ReplayTask {
         // While a live view is disconnected, the play key restarts the command that provided the connection.
         if command == PlayerCommand::TogglePlay
             && self.playback.is_live
-            && let Some(LiveSource::Remote(remote)) = &self.source
+            && !self.sources.are_several()
+            && let Some(remote) = self.sources.current().remote()
             && !remote.is_connected()
         {
             remote.request_restart();
             return;
         }
 
-        let previous_position = self.player.position().events;
+        let previous_position = self.sources.event_count();
         match command {
             // Changing the speed affects neither the position nor the live view.
             PlayerCommand::Faster => {
@@ -191,34 +154,38 @@ impl ReplayTask {
                 self.set_speed(exponent);
                 return;
             }
+            PlayerCommand::Select(_) => {
+                self.playback.source_name = self.sources.current().name().map(Arc::from);
+                return;
+            }
             PlayerCommand::TogglePlay => self.toggle_playing(),
             PlayerCommand::Events(offset) => {
                 self.playback.is_playing = false;
-                self.player.seek_to_event(previous_position.saturating_add_signed(offset).max(1));
+                self.sources.move_by_events(offset);
             }
             PlayerCommand::Round(direction) => self.seek_to_milestone(direction, |milestone| milestone.round_ended),
             PlayerCommand::Press(direction) => self.seek_to_milestone(direction, |milestone| milestone.key_press_ended),
             PlayerCommand::Query(direction) => self.seek_to_milestone(direction, |milestone| milestone.query_started),
             PlayerCommand::SeekTime(time) => self.seek_to_time(Timestamp::from(time)),
             PlayerCommand::SeekPercent(percent) => {
-                let end = self.player.wait_for_end_time();
-                let begin = self.player.overview().start;
+                let end = self.sources.wait_for_end_time();
+                let begin = self.sources.overview().start;
                 self.seek_to_time(begin.after(end.since(begin) * u32::from(percent) / 100));
             }
-            PlayerCommand::Start => seek_to_initial_state(&mut self.player),
-            PlayerCommand::End => self.player.seek_to_end(),
+            PlayerCommand::Start => self.sources.seek_to_start(),
+            PlayerCommand::End => self.sources.seek_to_end(),
         }
-        self.playback.is_live = self.source.is_some() && command == PlayerCommand::End;
+        self.playback.is_live = self.sources.are_live() && command == PlayerCommand::End;
         self.last_advance = Instant::now();
 
         // The displayed time may lie between two events after a pause or a seek by time.
         let snaps_to_event = match command {
-            PlayerCommand::TogglePlay => self.player.position().events != previous_position,
+            PlayerCommand::TogglePlay => self.sources.event_count() != previous_position,
             PlayerCommand::SeekTime(_) | PlayerCommand::SeekPercent(_) => false,
             _ => true,
         };
         if snaps_to_event {
-            self.clock.set(self.player.position().time);
+            self.time = self.sources.time();
         }
     }
 
@@ -228,26 +195,20 @@ impl ReplayTask {
 
     /// Plays or pauses. At the end of a finished recording, playback restarts from the beginning.
     fn toggle_playing(&mut self) {
-        if !self.playback.is_playing && self.player.next_event_time().is_none() && self.source.is_none() {
-            seek_to_initial_state(&mut self.player);
+        if !self.playback.is_playing && self.sources.next_event_time().is_none() && !self.sources.are_live() {
+            self.sources.seek_to_start();
         }
         self.playback.is_playing = !self.playback.is_playing;
     }
 
-    fn seek_to_milestone(&mut self, direction: SeekDirection, predicate: impl Fn(Milestone) -> bool) {
+    fn seek_to_milestone(&mut self, direction: SeekDirection, predicate: impl Fn(Milestone) -> bool + Copy) {
         self.playback.is_playing = false;
-        match direction {
-            SeekDirection::Forward => self.player.seek_next(predicate),
-            SeekDirection::Backward => self.player.seek_previous(predicate),
-        };
+        self.sources.seek_to_milestone(direction, predicate);
     }
 
     fn seek_to_time(&mut self, time: Timestamp) {
-        self.player.seek_to_time(time);
-        if self.player.position().events == 0 {
-            self.player.seek_to_event(1);
-        }
-        self.clock.set(time.max(self.player.position().time).min(self.player.overview().end));
+        self.sources.seek_to_time(time);
+        self.time = time.max(self.sources.time()).min(self.sources.overview().end);
     }
 
     /// Advances the displayed time, and applies the events up to it.
@@ -255,9 +216,9 @@ impl ReplayTask {
         let elapsed = self.last_advance.elapsed();
         self.last_advance = Instant::now();
 
-        if let Some(present) = self.player.now() {
-            self.player.poll_new_events();
-            self.reopen_if_replaced();
+        if let Some(present) = self.sources.present() {
+            self.sources.poll_new_events();
+            self.refresh_sources();
             if self.playback.is_live {
                 self.catch_up(present);
                 return;
@@ -270,115 +231,107 @@ impl ReplayTask {
 
     /// Applies as many of the available events as fit into this frame, and displays the present.
     fn catch_up(&mut self, present: Timestamp) {
-        while self.player.next_event_time().is_some() && self.has_time_left() {
-            self.player.step();
+        while self.sources.next_event_time().is_some() && self.has_time_left() {
+            self.sources.step();
         }
         self.playback.is_playing = true;
-        self.clock.set(present);
+        self.time = present;
     }
 
     /// Plays the part of the recording that takes `elapsed` at the current speed.
     fn play_for(&mut self, elapsed: Duration) {
         let micros = elapsed.as_secs_f64() * 1e6 * 2_f64.powi(self.playback.speed_exponent);
         #[expect(clippy::cast_possible_truncation, clippy::cast_sign_loss, reason = "a frame covers hours at most")]
-        let target = Timestamp(self.clock.get().0.saturating_add(micros as u64));
+        let target = Timestamp(self.time.0.saturating_add(micros as u64));
 
         while self.has_event_until(target) && self.has_time_left() {
             for _ in 0..EVENTS_PER_BATCH {
                 if !self.has_event_until(target) {
                     break;
                 }
-                self.player.step();
+                self.sources.step();
             }
         }
 
-        let next_event_time = self.player.next_event_time();
-        self.playback.is_live = next_event_time.is_none() && self.source.is_some();
+        let next_event_time = self.sources.next_event_time();
+        self.playback.is_live = next_event_time.is_none() && self.sources.are_live();
         self.playback.is_playing = next_event_time.is_some() || self.playback.is_live;
 
         // The clock stops at the last applied event if the recording has ended, or if not all events fit into the
         // frame.
         let reached_target = next_event_time.is_some_and(|time| time > target);
-        self.clock.set(if reached_target { target } else { self.player.position().time });
+        self.time = if reached_target { target } else { self.sources.time() };
     }
 
     fn has_event_until(&self, time: Timestamp) -> bool {
-        self.player.next_event_time().is_some_and(|next| next <= time)
+        self.sources.next_event_time().is_some_and(|next| next <= time)
     }
 
     fn has_time_left(&self) -> bool {
-        self.last_advance.elapsed() < FRAME_BUDGET
+        self.last_advance.elapsed() < if self.sources.are_several() { PAUSED_FRAME_INTERVAL } else { FRAME_BUDGET }
     }
 
-    /// Reopens the followed file if it was replaced or truncated.
-    fn reopen_if_replaced(&mut self) {
+    /// Takes the sources that have come up, and reopens those that were replaced or truncated.
+    fn refresh_sources(&mut self) {
         if self.last_replacement_check.elapsed() < REPLACEMENT_CHECK_INTERVAL {
             return;
         }
         self.last_replacement_check = Instant::now();
-
-        let reopened = match &self.source {
-            Some(LiveSource::File(path)) if self.player.is_replaced_by(path) => {
-                follow_replacement(&mut self.player, path)
-            }
-            Some(LiveSource::Remote(remote)) if !self.player.follows(&remote.spool_file()) => open_remote(remote),
-            _ => return,
-        };
-        if let Ok(player) = reopened {
-            self.player = player;
+        if self.sources.refresh() {
             self.playback.is_live = true;
-            self.published_event = None;
+            self.published = None;
         }
     }
 
     /// Publishes whatever has changed since the last call.
     fn publish(&mut self) {
-        let position = self.player.position().events;
-        if self.published_event != Some(position) {
-            self.published_event = Some(position);
+        let elapsed = if self.sources.are_several() { self.time.since(Timestamp::default()) } else { Duration::ZERO };
+        let publication = Publication {
+            event_count: self.sources.event_count(),
+            selected: self.sources.selection.current(),
+            period: elapsed.as_millis() / OWN_NODES_INTERVAL.as_millis(),
+        };
+        self.update_playback(publication.event_count);
+        self.clock.set(self.sources.own_time(self.sources.current(), self.time, self.playback.is_live));
+        if self.published.replace(publication) != Some(publication) {
             self.publish_states();
         }
-
-        self.update_playback(position);
         if *self.playback_tx.borrow() != self.playback {
             self.playback_tx.send_replace(self.playback.clone());
         }
     }
 
     fn publish_states(&mut self) {
-        let past = self.player.state();
+        let past = self.sources.current().player.state();
         if let Some(state) = past.shared_state() {
             self.state_tx.send_replace(state);
         }
-        if !Arc::ptr_eq(&self.published_demo, past.shared_demo()) {
+        if let Some(own) = self.sources.describe(self.time, self.playback.is_live) {
+            self.demo_tx.send_modify(|demo| demo.own = Arc::new(own));
+        } else if !Arc::ptr_eq(&self.published_demo, past.shared_demo()) {
             self.published_demo = Arc::clone(past.shared_demo());
             self.demo_tx.send_replace(past.demo().clone());
         }
     }
 
     fn update_playback(&mut self, position: u64) {
-        let overview = self.player.overview();
-        let mut now = self.clock.get();
-        let mut end = self.player.now().unwrap_or(overview.end);
+        let overview = self.sources.overview();
+        let mut now = self.time;
+        let mut end = self.sources.present().unwrap_or(overview.end);
 
         // The present advances even while nothing happens. Rounding it down to seconds avoids needless redraws.
-        if self.source.is_some() {
+        if self.sources.are_live() {
             end = end.before(end.subsecond());
             if self.playback.is_live {
                 now = now.before(now.subsecond());
             }
         }
 
-        let link = match &self.source {
-            Some(LiveSource::Remote(remote)) if remote.is_connected() => Some(LinkState::Connected),
-            Some(LiveSource::Remote(_)) => Some(LinkState::Lost),
-            Some(LiveSource::File(_)) | None => None,
-        };
         self.playback = PlaybackState {
             now,
             begin: overview.start,
             end,
-            link,
+            link: self.sources.current().link(),
             event_index: position,
             // A live viewer can be ahead of the index.
             event_count: overview.event_count.max(position),

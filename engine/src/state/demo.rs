@@ -54,6 +54,8 @@ pub struct DemoNetwork {
     pub has_decimal_ids: bool,
     pub conditions: NetworkConditions,
     pub guests: Guests,
+    /// The nodes of a viewer with several sources. Like demo nodes, they are known beside the one that is shown.
+    pub own: Arc<super::own::OwnNodes>,
     /// The caption that a recorded script is showing.
     pub caption: Caption,
     /// The last reported state of the node that is being inspected.

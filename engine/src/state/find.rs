@@ -4,7 +4,10 @@ use std::collections::BTreeSet;
 
 use super::DemoNetwork;
 use crate::{
-    command::{Command, Context, MIN_PEER_SUFFIX_LEN, NEEDS_DEMO_MESSAGE, NameMatch, ParseError, needs_demo, parse},
+    command::{
+        Command, Context, MIN_PEER_SUFFIX_LEN, NEEDS_DEMO_MESSAGE, NameMatch, ParseError, command_for_line, needs_demo,
+        parse,
+    },
     dht::{PeerId, id_space::is_number},
     state::State,
 };
@@ -21,6 +24,10 @@ impl DemoNetwork {
 /// Returns an error that points at the offending word and says what was expected instead.
 pub fn parse_command(line: &str, state: &State, demo: &DemoNetwork) -> Result<Command, ParseError> {
     match parse(line, demo.parser_context(&|word| resolve_peer_name(state, demo, word))) {
+        Err(error) if demo.own.exist() && command_for_line(line).is_some_and(|spec| spec.name == "be") => {
+            let names: Vec<&str> = demo.own.nodes.iter().map(|node| node.name.as_str()).collect();
+            Err(ParseError { message: format!("`be` takes one of your nodes: {}", names.join(", ")), ..error })
+        }
         // Correcting the arguments would not help.
         Err(error) if needs_demo(line) && !demo.exists() => {
             Err(ParseError { span: 0..line.len(), message: NEEDS_DEMO_MESSAGE.to_owned(), ..error })
@@ -31,9 +38,9 @@ pub fn parse_command(line: &str, state: &State, demo: &DemoNetwork) -> Result<Co
 
 /// Resolves a demo node name, a peer ID, or a suffix of a peer ID with at least [`MIN_PEER_SUFFIX_LEN`] characters.
 ///
-/// The candidates are the known peers, the demo nodes and the local node.
+/// The candidates are the known peers, the demo nodes, a viewer's own nodes and the local node.
 pub fn resolve_peer_name(state: &State, demo: &DemoNetwork, name: &str) -> NameMatch {
-    if let Some(peer) = demo.peer_by_name(name) {
+    if let Some(peer) = demo.peer_by_name(name).or_else(|| Some(demo.own.find(name)?.peer)) {
         return NameMatch::One(peer);
     }
     // Where numbers are IDs, one must not select the node whose peer ID happens to end in it.

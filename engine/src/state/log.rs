@@ -6,6 +6,7 @@
 mod copies;
 mod demo;
 mod groups;
+mod joint;
 mod received;
 mod rounds;
 mod sent;

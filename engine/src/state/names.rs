@@ -25,6 +25,9 @@ pub enum NameUse {
 impl State {
     /// Returns the name that a peer has given itself with `--name`. Any peer can claim any name.
     pub fn claimed_name<'a>(&'a self, demo: &'a DemoNetwork, peer: &PeerId) -> Option<&'a str> {
+        if let Some(own) = demo.own.get(peer) {
+            return Some(&own.name);
+        }
         if *peer == self.session.peer {
             return self.name.as_deref();
         }

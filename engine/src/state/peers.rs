@@ -41,6 +41,7 @@ pub const MAX_FILTERED_PEERS: usize = 4_000;
 const MAX_PROTOCOLS: usize = 64;
 /// Agent and protocol names from other peers are truncated to this length.
 const MAX_NAME_CHARS: usize = 120;
+const MAX_GOODBYES: usize = 64;
 
 /// The end of the [`appearance`] of a peer ID. It is as long as the shortest suffix that a command accepts.
 type IdSuffix = [u8; MIN_PEER_SUFFIX_LEN];
@@ -119,6 +120,8 @@ pub struct Peers {
     counts: PeerCounts,
     /// The entries of the routing table. A table can be reported before its peers are.
     in_table: HashSet<PeerId>,
+    /// The latest goodbyes, oldest first. They outlast a return of the peer.
+    goodbyes: VecDeque<(PeerId, Timestamp)>,
 }
 
 impl Peers {
@@ -133,6 +136,7 @@ impl Peers {
             hidden: VecDeque::new(),
             counts: PeerCounts::default(),
             in_table: HashSet::new(),
+            goodbyes: VecDeque::new(),
         }
     }
 
@@ -281,6 +285,25 @@ impl Peers {
         })
     }
 
+    pub(super) fn goodbyes_of(&self, id: PeerId) -> impl Iterator<Item = Timestamp> {
+        self.goodbyes.iter().filter(move |(peer, _)| *peer == id).map(|(_, at)| *at)
+    }
+
+    /// Replaces what is known of a peer with what a viewer knows from another source.
+    pub(super) fn adopt(&mut self, id: PeerId, name: Option<String>, is_server: bool, is_up: bool, now: Timestamp) {
+        if id == self.local_peer {
+            return;
+        }
+        self.by_name.rename(id, self.by_id.get(&id).and_then(|peer| peer.name.as_deref()), name.as_deref());
+        let status = if is_up { PeerStatus::Connected } else { PeerStatus::Unreachable };
+        let blank = Peer::new(id, &self.local_position, now);
+        self.upsert(id, now, |peer| {
+            let agent = Some(peer.agent.take().unwrap_or_default());
+            let known = Peer { is_in_table: peer.is_in_table, gone_at: peer.gone_at, last_seen: Some(now), ..blank };
+            *peer = Peer { name, agent, is_server: Some(is_server), status, ..known };
+        });
+    }
+
     /// Marks a peer's mDNS announcement as expired.
     pub(super) fn on_mdns_expired(&mut self, id: PeerId) -> bool {
         self.update(id, |peer| peer.is_mdns_expired = true)
@@ -394,6 +417,9 @@ impl Peers {
     }
 
     pub(super) fn on_disconnected(&mut self, id: PeerId, failure: Failure, now: Timestamp) -> bool {
+        if peer::is_goodbye(&failure) {
+            super::push_bounded(&mut self.goodbyes, (id, now), MAX_GOODBYES);
+        }
         self.upsert(id, now, |peer| {
             peer.status = PeerStatus::Known;
             peer.failed_at = match failure {
@@ -576,6 +602,7 @@ impl Peers {
         };
         // Neither change affects the display order or the counts, so the peer need not be reindexed.
         peer.last_seen = Some(now);
+        peer.failing_since = None;
         peer.set_source_if_unknown(Via::Kad);
         true
     }
@@ -622,6 +649,8 @@ impl Peers {
             }
         };
         modify(peer);
+        let failures = [peer.failing_since, peer.failed_at].into_iter().filter(|at| *at > peer.last_seen);
+        peer.failing_since = failures.flatten().min();
 
         let new_class = peer.classify();
         if old_class != Some(new_class) {

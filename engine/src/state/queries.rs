@@ -75,6 +75,12 @@ impl Queries {
         self.running.values().rev().chain(self.finished.iter().map(Arc::as_ref))
     }
 
+    /// Returns a query as it is now.
+    pub(super) fn share(&self, id: QueryId) -> Option<Arc<Query>> {
+        let running = self.running.get(&id).cloned().map(Arc::new);
+        running.or_else(|| self.finished.iter().find(|query| query.id == id).cloned())
+    }
+
     /// Returns a query that is no longer observed. If it is still running, it ends unseen at the time `end`.
     pub(super) fn share_as_finished(&self, id: QueryId, end: Timestamp) -> Option<Arc<Query>> {
         let Some(running) = self.running.get(&id) else {

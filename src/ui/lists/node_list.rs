@@ -11,6 +11,7 @@ use strum::VariantArray;
 
 use super::{
     crawl_list::CrawlColumn,
+    own_nodes::OwnColumn,
     sort::{SortChange, SortColumn, descending_rank, distance_rank},
 };
 use crate::{
@@ -80,6 +81,9 @@ pub(in crate::ui) struct NodeListState {
     /// and otherwise by index.
     pub(in crate::ui) sort: Option<Sort<NodeColumn>>,
     pub(in crate::ui) view: NodesView,
+    /// Whether `view` is shown in place of the list of the viewer's own nodes.
+    pub(in crate::ui) has_left_own_nodes: bool,
+    pub(in crate::ui) own_sort: Sort<OwnColumn>,
     /// The sort order of the peers that a crawl found.
     pub(in crate::ui) crawl_sort: Sort<CrawlColumn>,
     /// The most recent target key. It is remembered so that the list keeps its order when the user switches to a node
@@ -212,9 +216,19 @@ impl Ui {
         self.navigation.nodes.target_of(query, &state.queries)
     }
 
+    /// Shows the next view of the Network pane. The list of a viewer's own nodes comes before the others.
+    pub(in crate::ui) fn show_next_nodes_view(&mut self, state: &State, demo: &DemoNetwork) {
+        let was_on_own_nodes = self.lists_own_nodes(demo);
+        let nodes = &mut self.navigation.nodes;
+        nodes.view = if was_on_own_nodes { NodesView::Map } else { nodes.view.next(state, demo) };
+        nodes.has_left_own_nodes = was_on_own_nodes || nodes.view != NodesView::Map;
+    }
+
     /// Sorts the list of nodes by the next column, or reverses its order.
     pub(in crate::ui) fn change_node_sort(&mut self, change: SortChange, state: &State, demo: &DemoNetwork) {
-        if self.visible_crawl(state, demo).is_some() {
+        if self.lists_own_nodes(demo) {
+            self.navigation.nodes.own_sort = self.navigation.nodes.own_sort.changed(change);
+        } else if self.visible_crawl(state, demo).is_some() {
             self.navigation.nodes.crawl_sort = self.navigation.nodes.crawl_sort.changed(change);
         } else {
             let current = self.navigation.nodes.effective_sort(self.sort_target(state).as_ref());

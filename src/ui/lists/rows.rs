@@ -5,7 +5,7 @@
 use std::{iter, rc::Rc};
 
 use kadscope_engine::{
-    dht::{Key, PeerId, QueryId},
+    dht::{Key, PeerId, QueryId, Timestamp},
     state::{State, records::RecordId},
 };
 
@@ -30,6 +30,10 @@ pub enum Row {
     Ping(PeerId),
     /// The action on a peer's page that reads the peer's routing table.
     ReadTable(PeerId),
+    /// The viewer's own node with this index.
+    OwnNode(usize),
+    /// The query that has started on that node at this time.
+    OwnQuery(usize, Timestamp),
 }
 
 /// The point in a list from which its rows are iterated.

@@ -151,7 +151,13 @@ fn row_subject(row: Row, state: &State) -> Option<Subject<'_>> {
         Row::Record(id) => record_key(id, state).map(Subject::RecordKey),
         Row::Request(number) => state.requests.get(number).map(|request| Subject::Peer(request.peer)),
         Row::SentRequest(number) => state.requests.outbound.get(number).map(|request| Subject::Peer(request.peer)),
-        Row::Bucket(_) | Row::Notice(_) | Row::SwitchTo(_) | Row::Ping(_) | Row::ReadTable(_) => None,
+        Row::Bucket(_)
+        | Row::Notice(_)
+        | Row::SwitchTo(_)
+        | Row::Ping(_)
+        | Row::ReadTable(_)
+        | Row::OwnNode(_)
+        | Row::OwnQuery(..) => None,
     }
 }
 

@@ -75,7 +75,11 @@ impl Ui {
     /// opens the glossary instead. On a page that has no glossary topic, it toggles the help.
     pub(in crate::ui) fn explain(&mut self, was_open: bool, state: &State, demo: &DemoNetwork) {
         let topic = match self.glossary_topic() {
-            Some(Topic::Pane(Pane::Nodes)) if self.visible_crawl(state, demo).is_some() => Some(Topic::Crawl),
+            Some(Topic::Pane(Pane::Nodes))
+                if self.visible_crawl(state, demo).is_some() && !self.lists_own_nodes(demo) =>
+            {
+                Some(Topic::Crawl)
+            }
             None if self.navigation.pages.is_empty() => Some(Topic::Screen),
             topic => topic,
         };

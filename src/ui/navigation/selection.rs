@@ -155,6 +155,8 @@ impl Ui {
             Row::SentRequest(number) => Page::Peer(state.requests.outbound.get(number)?.peer),
             Row::Notice(number) => Page::Notice(number),
             Row::SwitchTo(peer) => return self.switch_to_node(&peer, demo),
+            Row::OwnNode(index) => return self.switch_to_own_node(index, &demo.own),
+            Row::OwnQuery(..) => return self.open_own_query(row, &demo.own),
             Row::Ping(peer) => {
                 self.navigation.unfreeze();
                 return Some(direct_query_effect(peer, DirectQuery::Ping));

@@ -16,7 +16,7 @@ use crate::{
 use kadscope_engine::{
     command::{
         Command, CompletionSources, DemoCommand, Destination, DirectQuery, JumpTarget, Listing, NEEDS_DEMO_MESSAGE,
-        NameMatch, Needs, NodeCommand, SessionCommand, command_for_line, free_text_warning, has_command,
+        NameMatch, Needs, NodeCommand, NodeSelector, SessionCommand, command_for_line, free_text_warning, has_command,
         strip_decorations,
     },
     dht::{Timestamp, short_id},
@@ -209,6 +209,13 @@ impl Ui {
         state: &State,
         demo: &DemoNetwork,
     ) -> Option<Effect> {
+        if let Command::Demo(DemoCommand::Be { node, .. }) = &command
+            && demo.own.exist()
+        {
+            let index = if let NodeSelector::Peer(peer) = node { demo.own.index_of(peer) } else { None };
+            let Some(index) = index else { return self.show_error("`be` takes one of your nodes, which F6 lists") };
+            return self.switch_to_own_node(index, &demo.own);
+        }
         if let Some(reason) = self.refusal(command.needs(), state, demo).or_else(|| self.option_refusal(&command)) {
             return self.show_error(reason);
         }
@@ -294,6 +301,7 @@ impl Ui {
                 // In a demo network, show the list of crawled peers, since the map shows all nodes whatever the crawl
                 // finds.
                 self.navigation.nodes.view = if demo.exists() { NodesView::Crawl } else { NodesView::Map };
+                self.navigation.nodes.has_left_own_nodes = true;
                 self.navigation.focus_pane(Pane::Nodes);
             }
             Command::Demo(DemoCommand::Be { .. }) => self.navigation.close_node_pages(),
@@ -402,6 +410,7 @@ impl Ui {
     pub(in crate::ui) fn complete(&mut self, state: &State, demo: &DemoNetwork) {
         self.navigation.focus = Focus::Prompt;
         let node_names = demo.nodes.indices().map(|node_index| demo.node_name(node_index));
+        let node_names = node_names.chain(demo.own.nodes.iter().map(|node| node.name.clone()));
         let short_ids = state.peers.iter().take(MAX_COMPLETION_PEERS).map(|peer| short_id(&peer.id));
         self.prompt.complete(CompletionSources {
             keys: &mut state.known_keys.iter(),

@@ -238,6 +238,9 @@ fn badges(scene: &Scene) -> Vec<Part> {
         let program = text::escape_truncated(program, 16);
         add(0, &format!("{program} has not polled its swarm for {seconds} s: is its event loop blocked?"), theme.bad);
     }
+    if !demo.own.problems.is_empty() {
+        add(0, &format!("{}: F6", pluralize(demo.own.problems.len(), "problem")), theme.bad);
+    }
     if ui.is_frozen() {
         add(0, "FROZEN", theme.active);
     }

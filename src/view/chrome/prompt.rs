@@ -71,8 +71,14 @@ pub(crate) fn screen_column(scene: &Scene, area: Rect, byte_offset: usize) -> u1
     if column < usize::from(area.width) { area.x.saturating_add(u16::try_from(column).unwrap_or(0)) } else { area.x }
 }
 
-/// Returns the prompt in front of the typed text: `> `, or the node's name as in `n0> ` in a demo network.
+const MAX_NAME_WIDTH: usize = 20;
+
+/// Returns the prompt in front of the typed text: `> `, or if there are several nodes, the name of the one that gets
+/// commands, as in `n0> `.
 fn prompt_text(scene: &Scene) -> String {
+    if let Some(node) = scene.demo.own.nodes.get(scene.demo.own.current) {
+        return format!("{}> ", text::escape_truncated(&node.name, MAX_NAME_WIDTH));
+    }
     let node = scene.demo.index_of(&scene.state.session.peer);
     format!("{}> ", node.map_or_default(|index| scene.demo.shown_node_name(index)))
 }

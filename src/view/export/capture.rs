@@ -65,7 +65,7 @@ fn render_figure(scene: &Scene, width: u16, height: u16) -> Buffer {
             map::draw_network(canvas, compact_area, scene)
         } else if let Some(lesson_figure) = LessonFigure::choose(scene, compact_area.as_size()) {
             lesson_figure.draw(canvas, compact_area, scene)
-        } else if shows_chart && let Some(chart) = Chart::new(scene, figure.as_size()) {
+        } else if shows_chart && let Some(chart) = Chart::new(&scene.for_chart(), figure.as_size()) {
             chart.draw(canvas, figure)
         } else {
             draw_lookup_or_map(canvas, figure, scene)

@@ -2,6 +2,7 @@
 
 pub(crate) mod crawl;
 mod guests;
+mod own;
 
 use std::ops::RangeInclusive;
 
@@ -51,6 +52,10 @@ const MAX_LIST_WIDTH: u16 = 86;
 
 pub(crate) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene) {
     let Scene { state, demo, ui, .. } = *scene;
+    if ui.lists_own_nodes(demo) {
+        own::draw(canvas, area, scene);
+        return;
+    }
     if let Some(crawl) = ui.visible_crawl(state, demo) {
         crawl::draw(canvas, area, scene, crawl);
         return;

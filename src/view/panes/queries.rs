@@ -95,7 +95,7 @@ fn title(scene: &Scene, figure: Figure) -> Vec<Part> {
     let mut title = vec![part(0, "Queries", theme.strong)];
     let stands_for_queries =
         matches!(figure, Figure::Table | Figure::Chart | Figure::Idle | Figure::Lesson(LessonFigure::Map));
-    if state.queries.is_empty() && stands_for_queries {
+    if state.queries.is_empty() && scene.demo.own.queries.is_empty() && stands_for_queries {
         title.push(part(4, "none yet", theme.quiet));
     }
     title.extend(figure.title(scene).map(|name| part(1, name, Style::new())));

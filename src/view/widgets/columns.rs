@@ -54,7 +54,7 @@ impl Column {
         Self { alignment: Alignment::Right, ..Self::text(name) }
     }
 
-    pub(crate) fn title(self, title: &'static str) -> Self {
+    pub(crate) fn title(self, title: impl Into<Cow<'static, str>>) -> Self {
         Self { title: title.into(), ..self }
     }
 

@@ -43,9 +43,9 @@ impl Label {
         Self { id: id(scene, peer), claim: claim.map(str::to_owned), name_use }
     }
 
-    /// Like [`Self::short`], but calls this node "you".
+    /// Like [`Self::short`], but calls this node "you", unless the user has several.
     pub(crate) fn short_or_you(scene: &Scene, peer: &PeerId) -> Self {
-        if *peer == scene.state.session.peer {
+        if *peer == scene.state.session.peer && !scene.demo.own.exist() {
             return Self::plain("you".to_owned());
         }
         Self::short(scene, peer)

@@ -7,6 +7,7 @@ mod figures;
 mod habits;
 mod mouse;
 mod overview;
+mod own_nodes;
 mod pages;
 mod replays;
 mod scripts;

@@ -28,6 +28,7 @@ mod present;
 mod providers;
 mod random;
 mod rows;
+mod several;
 mod small_screen;
 mod talk;
 

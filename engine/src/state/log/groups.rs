@@ -26,10 +26,14 @@ impl<'a> Group<'a> {
     /// Returns when a query or this part of it began, and otherwise the time of the newest entry.
     pub fn at(&self) -> Timestamp {
         match self.query {
-            Some(_) if self.is_continued() => self.entries[0].at,
+            Some(_) if self.is_continued() || self.is_foreign() => self.entries[0].at,
             Some(query) => query.started,
             None => self.entries[self.entries.len() - 1].at,
         }
+    }
+
+    fn is_foreign(&self) -> bool {
+        self.entries[0].query().is_some_and(QueryRef::is_foreign)
     }
 
     /// Returns the node that was observed at the time.
@@ -49,7 +53,8 @@ impl<'a> Group<'a> {
     /// Returns what is known about the request of one of the entries.
     pub fn report(&self, entry: &Entry) -> Option<RequestReport> {
         let EntryKind::Request(_, request) = entry.kind else { return None };
-        self.query?.report(request)
+        let report = self.query?.report(request)?;
+        Some(if self.is_foreign() { RequestReport { started_at: entry.at, ..report } } else { report })
     }
 }
 

@@ -129,6 +129,8 @@ pub struct Peer {
     pub ping_failed_at: Option<Timestamp>,
     /// When this node last gave up waiting for the peer, or failed to dial it.
     pub failed_at: Option<Timestamp>,
+    /// When that first happened since the peer was last heard from.
+    pub failing_since: Option<Timestamp>,
     /// Whether the peer's arrival has been noticed. This is reset when the peer is gone.
     pub has_joined: bool,
     /// When the peer last sent anything, or `None` if it is only known from referrals.
@@ -175,6 +177,7 @@ impl Peer {
             stopped_serving_at: None,
             ping_failed_at: None,
             failed_at: None,
+            failing_since: None,
             has_joined: false,
             last_seen: None,
             discovered_at: now,

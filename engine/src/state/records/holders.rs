@@ -4,6 +4,7 @@
 //! its own nodes instead.
 
 mod changes;
+mod own;
 mod providers;
 mod sightings;
 #[cfg(test)]
@@ -27,6 +28,7 @@ use crate::{
     state::{
         DemoNetwork, Query, State,
         demo::{LifecycleState, NodeRole},
+        own::OwnNodes,
         previews::{Preview, preview_if_plain},
     },
 };
@@ -66,6 +68,8 @@ pub enum Oracle<'a> {
     Demo(&'a DemoNetwork),
     /// A recording has the copies of the last query's key, and the holders of others at the end of each query.
     RecordedDemo(&'a DemoNetwork),
+    /// A viewer with several sources knows their stores.
+    Own(&'a OwnNodes),
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
@@ -133,8 +137,8 @@ pub struct Holders {
     seen_with_record: BTreeSet<PeerId>,
     /// When each peer was last seen, unless a standing response or a demo's store backs what is known of it.
     stale: BTreeMap<PeerId, Timestamp>,
-    /// The values in the stores of demo nodes.
-    demo_values: BTreeMap<PeerId, Preview>,
+    /// The values in the stores of demo nodes, or of a viewer's own nodes.
+    known_values: BTreeMap<PeerId, Preview>,
 }
 
 impl Holders {
@@ -215,6 +219,9 @@ impl State {
         holders.stale = self.find_stale_sightings(subject, &log, &holders, now);
         holders.evidence = self.weigh_evidence(subject, &log, &holders);
 
+        if let Oracle::Own(own) = oracle {
+            own.correct(subject, &mut holders, self.session.peer);
+        }
         let (Oracle::Demo(demo) | Oracle::RecordedDemo(demo)) = oracle else { return holders };
         let is_known = matches!(oracle, Oracle::Demo(_)) || demo.is_followed(subject.kind, subject.key);
         if is_known || self.is_recorded_in_full(subject, &log, &holders, demo) {
@@ -274,7 +281,7 @@ impl State {
         };
         let peers = holders.peers.keys().filter_map(|peer| Some((*peer, value_of(peer)?)));
         let seen = peers.chain(own.map(|value| (self.session.peer, value)));
-        seen.chain(holders.demo_values.clone()).collect()
+        seen.chain(holders.known_values.clone()).collect()
     }
 
     /// Returns the k closest of `servers`, which ought to hold a record, closest first.
@@ -396,7 +403,7 @@ impl State {
                 let peer = demo.nodes[index].peer;
                 actual.insert(peer, held);
                 if kind == RecordKind::Value {
-                    holders.demo_values.extend(demo.value_preview(index, key).map(|value| (peer, value)));
+                    holders.known_values.extend(demo.value_preview(index, key).map(|value| (peer, value)));
                 }
             }
             holders.own = actual.remove(&self.session.peer).map(|own| own.holding);

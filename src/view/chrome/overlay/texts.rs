@@ -34,6 +34,7 @@ pub(super) fn explain(scene: &Scene, figure: Figure, topic: Topic) -> Explanatio
         Topic::Pane(Pane::Peers) => peers(),
         Topic::Pane(Pane::Buckets) if ui.is_zoomed() && ui.open_bucket().is_none() => bucket_map(scene),
         Topic::Pane(Pane::Buckets) => routing_table(),
+        Topic::Pane(Pane::Nodes) if ui.lists_own_nodes(scene.demo) => own_nodes(),
         Topic::Pane(Pane::Nodes) if ui.nodes_view() != NodesView::Crawl => {
             if ui.sort_target(state).is_some() {
                 key_map(scene)
@@ -123,6 +124,21 @@ fn chart() -> Explanation {
             "Gray leaves may be out of date.",
         ],
         keys: &[("F4", "one lookup in detail"), ("PageUp", "earlier rows")],
+    }
+}
+
+fn own_nodes() -> Explanation {
+    Explanation {
+        title: "Reading your nodes",
+        answer: Answer::new(
+            "Each row is one of your sources, and a gray one is down.",
+            "“Reaches” counts the servers that a node has heard from, out of those that it has tried.",
+        ),
+        notes: vec![
+            "A node is cut off if it fails to reach peers that respond to another of your nodes.",
+            "Times of day come from each node's own clock.",
+        ],
+        keys: &[("Enter", "switch to a node, or open a query"), (";", "the tree of the current node")],
     }
 }
 

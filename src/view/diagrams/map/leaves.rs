@@ -36,6 +36,7 @@ use crate::{
 use kadscope_engine::{
     dht::{Distance, Key, PeerId, Position, Timestamp},
     event::RecordKind,
+    format::pluralize,
     state::{
         Peer, PeerStatus, Query,
         demo::{DistanceOrder, LifecycleState},
@@ -136,6 +137,26 @@ fn remove_surplus(scene: &Scene, tree: &mut Tree, width: usize, kept: &HashSet<P
     }
 }
 
+/// Asks for a leaf for each of the viewer's own nodes, first for those that have run a query, and counts them apart.
+fn favor_own_nodes(scene: &Scene, tree: &mut Tree) {
+    let own = &scene.demo.own;
+    if !own.exist() {
+        return;
+    }
+    let mut indices: Vec<usize> = (0..own.nodes.len()).collect();
+    indices.sort_by_key(|index| own.queries.iter().position(|listed| listed.node == *index).unwrap_or(usize::MAX));
+    let distance = |index: usize| scene.state.peers.position(&own.nodes[index].peer).distance(&tree.position);
+    tree.favored = indices.into_iter().map(distance).collect();
+
+    let others =
+        shown_peers(scene).filter(|peer| own.get(&peer.id).is_none() && !Mark::has_left_or_is_unreachable(peer));
+    let up_count = own.nodes.iter().filter(|node| node.is_up).count();
+    tree.scope = match others.count() {
+        0 => format!("your {}", pluralize(up_count, "node")),
+        count => format!("your {} and {}", pluralize(up_count, "node"), pluralize(count, "known peer")),
+    };
+}
+
 impl<'a> Leaves<'a> {
     /// Returns the tree around `target`, or else around this node. Its lanes fit into `width`. Of a demo's stopped
     /// nodes, only those in `kept` can get a leaf.
@@ -165,6 +186,7 @@ impl<'a> Leaves<'a> {
         if !scene.knows_all_nodes() {
             name_counted_nodes(&mut tree);
         }
+        favor_own_nodes(scene, &mut tree);
         let details = LeafDetails {
             has_ids: scene.demo.has_decimal_ids && scene.chart_size.is_some(),
             prefers_words: scene.chart_size.is_some(),
@@ -263,7 +285,12 @@ impl<'a> Leaves<'a> {
     fn label(&self, node: &PeerId, mark: Mark) -> LeafLabel {
         let Scene { state, theme, .. } = *self.scene;
         let most = self.lanes.leaf_width();
-        let name = if *node == state.session.peer {
+        let own = &self.scene.demo.own;
+        let name = if let Some(index) = own.index_of(node) {
+            let is_marked = index == own.current && !self.scene.ui.is_presenting();
+            let style = if is_marked { theme.accent.patch(theme.badge) } else { theme.strong_accent };
+            Span::styled(fit_name(self.scene, node, self.lanes.name_width()), style)
+        } else if *node == state.session.peer {
             let badges = [BADGE, BADGE.trim()];
             let room = most + self.lanes.room_beside_own();
             let badge = badges.into_iter().find(|badge| badge.len() <= room).unwrap_or("@you");

@@ -35,6 +35,8 @@ pub(super) struct Tree {
     /// The k closest nodes, if the center is a key.
     pub(super) closest: BTreeSet<Distance>,
     pub(super) bracket: Option<Bracket>,
+    /// The nodes that get a leaf in the chart if there is room, most important first.
+    pub(super) favored: Vec<Distance>,
     /// The width of the longest ID.
     pub(super) id_width: usize,
     /// The distance of the route's peer at each hop, or `None` if the map is not about a lookup.
@@ -125,6 +127,7 @@ impl Tree {
             listed_until: None,
             closest: BTreeSet::new(),
             bracket: None,
+            favored: Vec::new(),
             id_width: 0,
             route: None,
             own_copy: None,

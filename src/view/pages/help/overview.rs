@@ -54,7 +54,9 @@ const KEY_CELL_WIDTH: usize = 38;
 /// Returns the groups of commands that work in this session.
 pub(super) fn available_groups(scene: &Scene) -> impl Iterator<Item = (Group, Vec<&'static CommandSpec>)> {
     let is_listed = |spec: &&CommandSpec| {
-        spec.needs == Needs::Script || scene.ui.refusal(spec.needs, scene.state, scene.demo).is_none()
+        spec.needs == Needs::Script
+            || (spec.name == "be" && scene.demo.own.exist())
+            || scene.ui.refusal(spec.needs, scene.state, scene.demo).is_none()
     };
     let groups =
         Group::ALL.into_iter().map(move |group| (group, group.commands().filter(is_listed).collect::<Vec<_>>()));

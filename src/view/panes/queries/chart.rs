@@ -32,6 +32,7 @@ use std::collections::HashSet;
 
 use ratatui::layout::{Rect, Size};
 
+pub(crate) use self::groups::question;
 use self::{
     feature::{Feature, Omissions},
     fold::{Log, Window},
@@ -243,7 +244,7 @@ impl<'a> LogChart<'a> {
             Story::Feature(_) => {}
         }
         painter.draw(canvas, rows_area, &window, pieces);
-        if let Some(query) = headline.query {
+        if let Some(query) = headline.query.filter(|_| self.scene.is_current_node()) {
             canvas.add_click_target(top, ClickTarget::Lookup(query.id, None));
         }
         canvas.write_lines(top, headline.lines(&omissions));

@@ -40,7 +40,7 @@ impl Figure {
             return Self::Lesson(figure);
         }
         if !needs_lookup(scene)
-            && let Some(chart) = Chart::new(scene, space.usual)
+            && let Some(chart) = Chart::new(&scene.for_chart(), space.usual)
         {
             return chart.figure();
         }
@@ -79,9 +79,8 @@ impl Figure {
                 return (legend, table::draw(canvas, area, scene));
             }
             Self::Lesson(figure) => figure.draw(canvas, padded(area), scene),
-            Self::Chart | Self::Join => {
-                Chart::new(scene, canvas.layout.figure_size).map_or_default(|chart| chart.draw(canvas, padded(area)))
-            }
+            Self::Chart | Self::Join => Chart::new(&scene.for_chart(), canvas.layout.figure_size)
+                .map_or_default(|chart| chart.draw(canvas, padded(area))),
             Self::Idle => {
                 let heights = ListHeights::new(scene, area, None, canvas.layout.puts_peers_first(scene));
                 let rest = lists::draw(canvas, area, scene, None, &heights);

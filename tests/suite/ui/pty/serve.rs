@@ -6,4 +6,5 @@ mod certificates;
 mod missed_update;
 pub(super) mod server;
 mod service;
+mod several;
 mod watching;

@@ -167,6 +167,7 @@ fn compare_peers(recorded: &Peer, live: &Peer) -> Comparison {
         stopped_serving_at: _,
         ping_failed_at: _,
         failed_at: _,
+        failing_since: _,
         lost_at: _,
         gone_at: _,
     } = recorded;

@@ -84,7 +84,7 @@ pub(super) struct Outcome {
 /// A running kadscope: a regular node, or a whole demo network.
 pub(super) struct Member {
     session: Session,
-    recording: PathBuf,
+    pub(super) recording: PathBuf,
 }
 
 /// The state of each running node, from a snapshot of its table, connections and store.

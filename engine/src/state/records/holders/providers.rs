@@ -17,7 +17,7 @@ pub enum Provision {
     Active,
     /// The provider has stopped or left, or cannot be reached.
     Gone,
-    /// The provider no longer announces the key. That is known only of this node and of demo nodes.
+    /// The provider no longer announces the key. That is known only of nodes whose stores are known.
     Withdrawn,
 }
 
@@ -57,8 +57,10 @@ impl State {
 
         let named_lately = log.providers.iter().filter(|(_, at)| now.since(**at) <= self.session.record_ttl);
         announcers.extend(named_lately.map(|(peer, _)| *peer));
-        if let Oracle::Demo(demo) = oracle {
-            announcers.extend(demo.providers(key));
+        match oracle {
+            Oracle::Demo(demo) => announcers.extend(demo.providers(key)),
+            Oracle::Own(own) => announcers.extend(own.providers(key)),
+            Oracle::None | Oracle::RecordedDemo(_) => {}
         }
 
         let provision = |peer: PeerId| match (peer == self.session.peer, has_own_record) {
@@ -85,6 +87,11 @@ impl State {
                 LifecycleState::Running => Provision::Active,
                 _ => Provision::Gone,
             };
+        }
+        if let Oracle::Own(own) = oracle
+            && let Some(node) = own.get(peer)
+        {
+            return node.provision(key);
         }
         if self.peers.get(peer).is_some_and(Peer::is_gone) { Provision::Gone } else { Provision::Active }
     }

@@ -286,7 +286,7 @@ pub(super) fn choose_lanes(tree: &Tree, width: usize) -> Vec<Column> {
     let mut plan =
         Plan { tree, parts: parts.clone(), cuts: BTreeSet::new(), shows_gaps: false, width, height: usize::MAX };
     let are_leaves = |range: Range<usize>| parts[range].iter().all(|part| part.shape == Shape::Leaf);
-    let is_small = parts.len() <= MAX_NAMED_LEAVES && are_leaves(0..parts.len());
+    let is_small = parts.len() <= MAX_NAMED_LEAVES.max(tree.favored.len()) && are_leaves(0..parts.len());
     if is_small && plan.try_cuts_if(1..parts.len(), fits(Widths::LEAST)) {
         return plan.columns();
     }
@@ -299,6 +299,9 @@ pub(super) fn choose_lanes(tree: &Tree, width: usize) -> Vec<Column> {
     let branch_cuts: Vec<usize> = (1..parts.len()).filter(|cut| parts[cut - 1].cpls != parts[*cut].cpls).collect();
     for cut in &branch_cuts {
         plan.try_cuts_if([*cut], fits_at_all);
+    }
+    for index in tree.favored.iter().filter_map(|node| parts.iter().position(|part| part.listed == [*node])) {
+        plan.try_cuts_if([index, index + 1], fits_at_all);
     }
     // The nodes that are skipped among the k closest, such as stopped ones.
     plan.try_cuts_if(closest.first().map_or_default(|first| *first..parts.len()), fits_at_all);

@@ -151,7 +151,7 @@ impl Narrator<'_> {
         let mut group = Group {
             glyph: query_status::glyph(self.scene, query),
             titles: self.query_titles(query, node, ""),
-            target: Some(ClickTarget::Lookup(query.id, None)),
+            target: self.scene.is_current_node().then_some(ClickTarget::Lookup(query.id, None)),
             ..self.blank(query.started)
         };
         if self.followed.is_some_and(|followed| followed.id == query.id) {
@@ -177,7 +177,8 @@ impl Narrator<'_> {
             glyph: query_status::glyph(scene, query),
             titles: self.query_titles(query, entries.node(), &suffix),
             style: if is_followed { scene.theme.strong } else { Style::new() },
-            target: self.is_listed(query, entries).then_some(ClickTarget::Lookup(query.id, None)),
+            target: (self.is_listed(query, entries) && scene.is_current_node())
+                .then_some(ClickTarget::Lookup(query.id, None)),
             ..blank
         };
         if is_only_title && !is_background(query) {
@@ -229,7 +230,7 @@ impl Narrator<'_> {
 
     fn query_titles(&self, query: &Query, node: PeerId, suffix: &str) -> Vec<String> {
         let mut title = question(self.scene, query, self.leaves.width()) + suffix;
-        if node != self.scene.state.session.peer {
+        if node != self.scene.state.session.peer || self.scene.demo.own.exist() {
             title = format!("{}: {title}", self.leaves.name(&node));
         }
         let source = query.call.as_ref().and_then(|call| call.source.as_ref());
@@ -262,11 +263,11 @@ impl Narrator<'_> {
         } else {
             format!("sent {}", pluralize(count, "request"))
         };
-        if !self.is_own(entries) {
+        if !self.is_own(entries) || self.scene.demo.own.exist() {
             predicate = format!("{predicate} (at {})", self.leaves.name(&entries.node()));
         }
 
-        let number = if self.is_own(entries) { newest.number } else { None };
+        let number = if self.is_own(entries) && self.scene.is_current_node() { newest.number } else { None };
         let group = Group {
             titles: self.titles_about(&senders, senders.len(), &predicate),
             target: number.map(|number| ClickTarget::Row(Pane::Requests, Row::Request(number), None)),
@@ -361,7 +362,7 @@ impl Narrator<'_> {
 }
 
 /// Returns the command that a query carries out, as in `put color = blue`.
-pub(super) fn question(scene: &Scene, query: &Query, value_width: usize) -> String {
+pub(crate) fn question(scene: &Scene, query: &Query, value_width: usize) -> String {
     let value = query.sent_value.as_ref().map(|value| text::escape_truncated(value, value_width));
     queries::name(scene, query) + &value.map_or_default(|value| format!(" = {value}"))
 }

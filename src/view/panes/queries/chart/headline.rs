@@ -72,7 +72,11 @@ impl<'a> Headline<'a> {
             Self { scene, leaves, width, query: None, lead: Vec::new(), holders: Vec::new(), remarks: Vec::new() };
         match query.and_then(|query| Some((query, narrate(scene, query, leaves)?))) {
             Some((query, narration)) => headline.tell_query(query, narration, least_height),
-            None => headline.tell_tree(query.is_none() && !scene.knows_all_nodes(), least_height),
+            None => {
+                // Where no command can be typed, the hint would say "No queries yet" above requests.
+                let has_hint = query.is_none() && !scene.knows_all_nodes() && scene.suggests_commands();
+                headline.tell_tree(has_hint, least_height);
+            }
         }
         let missing = least_height.saturating_sub(headline.height());
         headline.remarks.extend(vec![Line::default(); missing]);
@@ -85,13 +89,14 @@ impl<'a> Headline<'a> {
 
     fn tell_tree(&mut self, has_hint: bool, least_height: usize) {
         let Self { scene, leaves, width, .. } = *self;
-        let answer = Span::styled(leaves.answer.headline.clone(), scene.theme.strong);
+        let answer = Span::styled(with_own_name(scene, &leaves.answer.headline), scene.theme.strong);
         let essential = [answer].into_iter().chain(self.describe_age()).collect();
         if has_hint {
             self.lead = wrap(essential, Vec::new(), width, 1);
             self.remarks = line::wrap(&idle::hint(scene).spans(scene, Style::new()), width, 1);
         } else {
-            self.lead = wrap(essential, vec![Span::raw(leaves.answer.explanation.clone())], width, least_height);
+            self.lead =
+                wrap(essential, vec![Span::raw(with_own_name(scene, &leaves.answer.explanation))], width, least_height);
         }
     }
 
@@ -99,7 +104,8 @@ impl<'a> Headline<'a> {
         let Self { scene, leaves, width, .. } = *self;
         let theme = scene.theme;
         self.query = Some(query);
-        let mut lead = vec![Span::styled(question(scene, query, width / 4), theme.strong)];
+        let asker = own_name(scene).map_or_default(|name| format!("{name}: "));
+        let mut lead = vec![Span::styled(asker + &question(scene, query, width / 4), theme.strong)];
         let deed = if query.kind.is_provide() { "announced" } else { "stored" };
         let answer = match narration::plain_result(scene, query, width / 3) {
             Some((value, holders)) => {
@@ -205,6 +211,12 @@ impl<'a> Headline<'a> {
         };
         let named = format!("{on} {}", text::escape(&names::with_this_node(self.scene, &self.holders, "this node")));
         let has_names = !self.leaves.has_piles() && peer_count <= MAX_NAMED_HOLDERS;
+        let named = with_own_name(self.scene, &named);
+        let counted = if self.scene.demo.own.exist() {
+            format!("{on} {}", pluralize(self.holders.len(), "node"))
+        } else {
+            counted
+        };
         Some(if has_names && text::width(&named) <= self.room_for_figures() { named } else { counted })
     }
 
@@ -253,6 +265,18 @@ impl<'a> Headline<'a> {
         lines.extend(self.remarks);
         lines
     }
+}
+
+/// Returns the name of this node, if the user has several.
+fn own_name(scene: &Scene) -> Option<String> {
+    Some(text::escape(&scene.demo.own.get(&scene.state.session.peer)?.name).into_owned())
+}
+
+/// Among several nodes, none is "this node".
+fn with_own_name(scene: &Scene, sentence: &str) -> String {
+    let Some(name) = own_name(scene) else { return sentence.to_owned() };
+    let sentence = sentence.replace("this node", &name).replace("This node", &name);
+    sentence.replace("You provide", &format!("{name} provides")).replace("Your ", &format!("{name}'s "))
 }
 
 fn is_awaited(request: &RequestReport) -> bool {
@@ -308,6 +332,6 @@ fn narrate(scene: &Scene, query: &Query, leaves: &Leaves) -> Option<Narration> {
     let has_names = query.kind == Kind::Closest && closest().count() <= MAX_NAMED;
     let names_closest = !has_names && leaves.brackets_other_than(closest());
     let Narration { result, remarks } = narration::narrate(&Scene { names_closest, ..*scene }, query, lookup);
-    let escape = |span: Span| Span::styled(text::escape(&span.content).into_owned(), span.style);
+    let escape = |span: Span| Span::styled(with_own_name(scene, &text::escape(&span.content)), span.style);
     Some(Narration { result: result.map(escape), remarks: remarks.into_iter().map(escape).collect() })
 }

@@ -37,7 +37,7 @@ impl Needs {
         let limit = match k {
             ..=MAX_K if scene.knows_all_nodes() => usize::MAX,
             ..=MAX_K => MAX_REAL_NODES,
-            _ => MAX_NAMED_LEAVES,
+            _ => MAX_NAMED_LEAVES.max(scene.demo.own.nodes.len()),
         };
         let size = count_nodes(scene, limit).unwrap_or(0).max(planned_size(scene));
         if !(2..=limit).contains(&size) {
@@ -46,7 +46,7 @@ impl Needs {
 
         let far_branches = (size / k).max(1).ilog2() as usize;
         let hops = far_branches.div_ceil(2);
-        if size <= MAX_NAMED_LEAVES {
+        if size <= MAX_NAMED_LEAVES || k > MAX_K {
             let width = Widths::LEAST.total(LaneCount { leaves: size, piles: 0 });
             let least = to_size(width, MIN_HEIGHT.min(2 * size + 6));
             return Some(Self { has_piles: false, least, query_rows: 1 + (k + hops).min(size - 1) });

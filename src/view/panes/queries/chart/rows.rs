@@ -26,7 +26,7 @@ use crate::view::{
     },
 };
 use kadscope_engine::{
-    dht::{PeerId, RpcKind},
+    dht::{PeerId, RpcKind, Timestamp},
     format::pluralize,
     state::PeerStatus,
 };
@@ -141,6 +141,7 @@ impl<'a> Painter<'a> {
         for lane in self.leaves.lanes() {
             let is_own = lane.node == Some(state.session.peer);
             let is_drawn = !self.leaves.has_piles() || (is_own && matches!(row, Row::Gap));
+            let is_own = is_own || lane.node.is_some_and(|node| self.scene.demo.own.get(&node).is_some());
             if is_drawn && lane.node.is_some_and(|node| !self.absent.contains(&node)) {
                 print(
                     canvas,
@@ -167,6 +168,8 @@ impl<'a> Painter<'a> {
             Row::Counted(group, arrows) => (arrow_row(group).counted(arrows), None),
         };
         // On a web page, the age would be that of the moment at which the page was made.
+        // What has happened before the start of this node has no age on its timeline.
+        let time = time.filter(|time| *time > Timestamp::default() || !self.scene.demo.own.exist());
         let age = time.filter(|_| !self.scene.hides.controls).map(|time| text::format_ago(time, self.scene.now));
         let note = if window.after_omission == Some(index) { Some(EARLIER_NOTE.to_owned()) } else { age };
         let note = note.map(|note| self.right_aligned(note, theme.quiet));

@@ -58,6 +58,11 @@ impl Server {
         assert!(status.success(), "{}", self.notices());
     }
 
+    pub(crate) fn crash(&mut self) {
+        self.signal("KILL");
+        wait_for_exit(&mut self.process.child);
+    }
+
     pub(crate) fn pid(&self) -> u32 {
         self.process.child.id()
     }
