@@ -270,7 +270,7 @@ impl Queries {
 fn holds_locally(ctx: &mut Context, key: &Key, kind: RecordKind) -> bool {
     let key = record_key(key);
     let store = ctx.kad().store_mut();
-    // A demo node keeps an expired record until it is requested, so check the expiry here.
+    // An expired record stays until the next check of the store, so check the expiry here.
     let now = std::time::Instant::now();
     match kind {
         RecordKind::Value => store.get(&key).is_some_and(|record| !record.is_expired(now)),

@@ -313,20 +313,18 @@ async fn replacement_value_expires_by_its_own_ttl() {
     assert_eq!(record.publisher, Some(bob.peer_id));
     assert_eq!(record.value.as_deref(), Some(&b"two"[..]));
 
-    // kad removes an expired record only when it is requested, so wait for the expiry by the holder's clock first.
-    let is_expired = |holder: &NodeHarness| {
-        let (_, record) = holder.state.records.iter().next().expect("the record should stay until it is requested");
-        record.is_expired(holder.now())
-    };
+    // A request drops an expired record, but the node's periodic check of its store may come first.
     let deadline = Deadline::start();
-    while !is_expired(&holder) {
+    while holder.state.records.iter().any(|(_, record)| !record.is_expired(holder.now())) {
         deadline.check(|| holder.last_events());
         holder.process_events_for(Duration::from_millis(100)).await;
     }
     bob.request(encode_message(GET_VALUE, &[encode_field(KEY_FIELD, b"a".to_vec())])).await;
 
-    let event = holder.wait_for_event(|event| matches!(event, Event::Node(NodeEvent::RecordExpired { .. }))).await;
-    assert_eq!(event, Event::Node(NodeEvent::RecordExpired { key: key("a"), why: Some(RemovalReason::Expired) }));
+    let expiry = Event::Node(NodeEvent::RecordExpired { key: key("a"), why: Some(RemovalReason::Expired) });
+    if !holder.events.contains(&expiry) {
+        holder.wait_for_event(|event| *event == expiry).await;
+    }
     assert!(holder.state.records.is_empty());
     assert_eq!(holder.state.records.removed.len(), 2);
 }
