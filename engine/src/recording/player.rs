@@ -24,7 +24,7 @@ use crate::{dht::Timestamp, files};
 
 /// The number of leading bytes that are compared to detect that a file has been rewritten.
 const FINGERPRINT_BYTES: u64 = 128;
-const MAX_CHECKPOINTS: usize = 64;
+const MAX_CHECKPOINTS: usize = 48;
 /// A viewer keeps fewer, because it may run for days beside a busy node, and rarely seeks.
 const MAX_CHECKPOINTS_WHILE_FOLLOWING: usize = 16;
 /// The limit on the items of all checkpoints together. An identified peer takes almost 2 kB.
@@ -32,7 +32,7 @@ const MAX_CHECKPOINT_ITEMS: usize = 100_000;
 /// This many checkpoints may be kept however large they are.
 const MIN_CHECKPOINTS: usize = 4;
 /// The initial number of events between two checkpoints. It doubles whenever there are too many checkpoints.
-const INITIAL_CHECKPOINT_SPACING: u64 = 1_024;
+const INITIAL_CHECKPOINT_SPACING: u64 = 768;
 const MAX_TIMELINE_MARKS: usize = 512;
 /// The initial time that one timeline mark covers. It doubles whenever there are too many marks.
 const INITIAL_MICROS_PER_MARK: u64 = 10_000;

@@ -35,7 +35,7 @@ use crate::{
         queries::lookup::PeerStage,
     },
 };
-use requests::QueryRequest;
+use requests::{NamedPeers, QueryRequest};
 use stores::Evidence;
 
 /// Limit on the lookups kept per bootstrap, which runs one for each of 16 buckets, and a few for its neighbors.
@@ -143,6 +143,7 @@ pub struct Query {
     evidence: Evidence,
     /// The requests of kad, oldest first. A routine query keeps none.
     sent: Vec<QueryRequest>,
+    named_peers: NamedPeers,
     /// Whether a `get` fails even if it finds a value here, because its script has reached no peer.
     pub is_cut_off: bool,
     /// The mistake of a tapped program that made the query fail, as it was known when the query ended.
@@ -228,6 +229,7 @@ impl Query {
             join: None,
             evidence: Evidence::default(),
             sent: Vec::new(),
+            named_peers: NamedPeers::default(),
             is_cut_off: false,
             program_fault: None,
             way_outside: None,
@@ -666,6 +668,7 @@ impl Query {
             self.abandon_lookup_requests(now);
         }
         self.sent.shrink_to_fit();
+        self.named_peers.shrink_to_fit();
         self.truncate_providers(local_id);
         if !self.origins.is_empty()
             && let Some(best) = self.best_found().map(|found| found.value.clone())

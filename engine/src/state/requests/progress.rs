@@ -16,7 +16,8 @@ pub enum SentStatus {
         /// Set if the response contained a value or providers.
         reply: Option<Reply>,
     },
-    Failed(Failure),
+    /// The failure is boxed, because it is rare and has room for a peer ID.
+    Failed(Box<Failure>),
     /// kad dropped the request because its connection had closed.
     NotSent,
 }
@@ -48,7 +49,7 @@ impl Progress {
             Phase::Asked { .. } if rpc.kind == RpcKind::AddProvider => SentStatus::Announced,
             Phase::Asked { .. } => SentStatus::Waiting,
             Phase::Answered { closer, .. } => SentStatus::Responded { peer_count: closer.len(), reply: rpc.reply },
-            Phase::Failed { failure } => SentStatus::Failed(failure.clone()),
+            Phase::Failed { failure } => SentStatus::Failed(Box::new(failure.clone())),
             Phase::NotSent => SentStatus::NotSent,
         };
     }

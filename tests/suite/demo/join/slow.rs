@@ -35,7 +35,7 @@ async fn rows_result_and_list_of_requests_count_the_same_timeouts() {
     let failed: Vec<RequestReport> = query.reports().filter(RequestReport::has_failed).collect();
     assert_contains(&result, &format!(", {} failed", failed.len()));
     let listed = network.state.requests.outbound.newest_first().filter(|request| request.query == Some(query.id));
-    let timed_out = listed.filter(|request| request.progress.status == SentStatus::Failed(Failure::TimedOut));
+    let timed_out = listed.filter(|request| request.progress.status == SentStatus::Failed(Failure::TimedOut.into()));
     assert_eq!(
         timed_out.count(),
         query.reports().filter(|request| request.response == Response::Failed(Failure::TimedOut)).count()

@@ -38,17 +38,42 @@ pub enum Stage {
 #[derive(Clone, Debug)]
 pub(super) struct QueryRequest {
     number: u64,
-    to: PeerId,
+    to: PeerIndex,
     kind: RpcKind,
     stage: Stage,
-    referrer: Option<PeerId>,
+    referrer: Option<PeerIndex>,
     bucket: Option<u16>,
     progress: Progress,
     is_slow: bool,
     /// The closest peer in the response, if that is closer to the key than the recipient.
-    closer: Option<PeerId>,
+    closer: Option<PeerIndex>,
     /// When its lookup ended without needing the result.
     cut_off_at: Option<Timestamp>,
+}
+
+/// The peers that the requests of a query name. An ID takes 80 bytes, and most are named three times.
+#[derive(Clone, Debug, Default)]
+pub(super) struct NamedPeers(Vec<PeerId>);
+
+#[derive(Clone, Copy, Debug)]
+struct PeerIndex(usize);
+
+impl NamedPeers {
+    fn insert(&mut self, peer: PeerId) -> PeerIndex {
+        let index = self.0.iter().rposition(|known| *known == peer).unwrap_or_else(|| {
+            self.0.push(peer);
+            self.0.len() - 1
+        });
+        PeerIndex(index)
+    }
+
+    fn get(&self, index: PeerIndex) -> PeerId {
+        self.0[index.0]
+    }
+
+    pub(super) fn shrink_to_fit(&mut self) {
+        self.0.shrink_to_fit();
+    }
 }
 
 /// All that is known about a request now.
@@ -132,7 +157,10 @@ impl Query {
             return None;
         }
         if let (Phase::Answered { closer, .. }, Some(lookup)) = (&rpc.phase, lookup) {
-            self.sent[index].closer = find_closer(lookup, &rpc.peer, closer, peers);
+            let closer = find_closer(lookup, &rpc.peer, closer, peers).filter(|_| self.sent[index].closer.is_none());
+            if let Some(closer) = closer {
+                self.sent[index].closer = Some(self.named_peers.insert(closer));
+            }
         }
         let request = &mut self.sent[index];
         if rpc.late && request.awaits_lookup_response() {
@@ -162,11 +190,12 @@ impl Query {
         if stage == Stage::Store {
             self.abandon_lookup_requests(now);
         }
-        let &Rpc { peer: to, kind, .. } = rpc;
+        let to = self.named_peers.insert(rpc.peer);
+        let referrer = referrer.map(|peer| self.named_peers.insert(peer));
         self.sent.push(QueryRequest {
             number,
             to,
-            kind,
+            kind: rpc.kind,
             stage,
             referrer,
             bucket: self.refreshed_bucket(),
@@ -193,7 +222,7 @@ impl Query {
     }
 
     pub(in crate::state) fn on_slow(&mut self, peer: &PeerId) {
-        if let Some(request) = self.sent.iter_mut().rfind(|request| request.to == *peer) {
+        if let Some(request) = self.sent.iter_mut().rfind(|request| self.named_peers.get(request.to) == *peer) {
             request.is_slow = true;
         }
     }
@@ -224,10 +253,10 @@ impl Query {
         let &QueryRequest { to, kind, stage, referrer, bucket, is_slow, cut_off_at, ref progress, .. } = request;
         let response = self.describe_response(request);
         RequestReport {
-            to,
+            to: self.named_peers.get(to),
             kind,
             stage,
-            referrer,
+            referrer: referrer.map(|peer| self.named_peers.get(peer)),
             bucket,
             started_at: progress.started_at,
             is_sent: progress.is_sent(),
@@ -239,7 +268,7 @@ impl Query {
     }
 
     fn describe_response(&self, request: &QueryRequest) -> Response {
-        let peer = &request.to;
+        let peer = &self.named_peers.get(request.to);
         let result = if request.stage == Stage::Store { self.store_result(peer) } else { None };
         if let Some(result) = result.filter(|result| *result != StoreResult::Pending) {
             return Response::Store(result);
@@ -254,7 +283,7 @@ impl Query {
                 None if !self.outcome.timed_out => Response::Awaited,
                 _ => Response::Unknown,
             },
-            SentStatus::Failed(failure) => Response::Failed(failure.clone()),
+            SentStatus::Failed(failure) => Response::Failed(Failure::clone(failure)),
             SentStatus::NotSent => Response::NotSent,
             SentStatus::Announced | SentStatus::Responded { .. } if request.stage == Stage::Store => {
                 Response::Store(StoreResult::AcknowledgedLate)
@@ -264,7 +293,9 @@ impl Query {
                 let is_itself = count == 1 && self.finished.is_some() && self.providers.iter().eq([peer]);
                 Response::Providers { count, is_itself }
             }
-            SentStatus::Announced | SentStatus::Responded { .. } => Response::Peers { closer: request.closer },
+            SentStatus::Announced | SentStatus::Responded { .. } => {
+                Response::Peers { closer: request.closer.map(|peer| self.named_peers.get(peer)) }
+            }
         }
     }
 
