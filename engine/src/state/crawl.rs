@@ -3,6 +3,7 @@
 pub mod census;
 mod health;
 mod interner;
+mod search;
 
 use std::{
     collections::BinaryHeap,

@@ -3,11 +3,7 @@
 //! Rows are sorted lazily with a heap, so showing one screen of ten thousand peers takes a single pass instead of a
 //! full sort.
 
-use std::{
-    cmp::Reverse,
-    collections::{BTreeMap, BinaryHeap},
-    iter,
-};
+use std::{cmp::Reverse, collections::BinaryHeap, iter};
 
 use strum::VariantArray;
 
@@ -18,7 +14,7 @@ use kadscope_engine::{
     state::{
         DemoNetwork, State,
         crawl::{Crawl, CrawledPeer},
-        filter::{matches_filter, matches_row, matches_word_start},
+        filter::{matches_filter, matches_row, terms},
     },
 };
 
@@ -72,34 +68,15 @@ impl<'a> CrawlList<'a> {
         let mut list = Self { crawl, sort: ui.crawl_sort(), origin, entries };
 
         let filter = ui.filter_for(Pane::Nodes);
-        // Also match the names in `state`, because the crawl records no name for this node or for peers that it did not
-        // reach.
-        let claims =
-            state.peers.filter_candidates().take_while(|_| !filter.is_empty()).map(|peer| (peer.id, &peer.name));
-        let names: BTreeMap<usize, &str> = claims
-            .chain([(state.session.peer, &state.name)])
-            .filter_map(|(peer, name)| Some((crawl.index_of(&peer)?, name.as_deref()?)))
-            .collect();
+        let used_terms = terms(filter).filter(|term| !term.is_empty());
+        let results: Vec<(&str, Vec<bool>)> = used_terms.map(|term| (term, search(crawl, term, state, demo))).collect();
         for (index, peer) in crawl.peers.iter().enumerate() {
-            let matches_name = |term| names.get(&index).is_some_and(|name| matches_filter(term, name));
-            if filter.is_empty() || matches_row(filter, |term| list.matches(peer, term, demo) || matches_name(term)) {
+            let is_match = |term: &str| results.iter().any(|(searched, matches)| matches[index] && *searched == term);
+            if filter.is_empty() || matches_row(filter, is_match) {
                 list.entries.push(RankedPeer { rank: list.rank(peer), index });
             }
         }
         list
-    }
-
-    /// Returns whether the filter occurs in the peer's ID, name, agent, reachability or failure.
-    fn matches(&self, crawled: &CrawledPeer, filter: &str, demo: &DemoNetwork) -> bool {
-        matches_word_start(filter, crawled.reachability.label())
-            || matches_word_start(filter, crawled.reachability.word())
-            || matches_word_start(filter, crawled.reachability.said())
-            || (crawled.peer == self.crawl.local_peer && matches_word_start(filter, "this node"))
-            || crawled.failure.as_ref().is_some_and(|failure| matches_word_start(filter, &failure.to_string()))
-            || crawled.agent.is_some_and(|agent| matches_filter(filter, self.crawl.agents.get(agent)))
-            || crawled.name.as_ref().is_some_and(|name| matches_filter(filter, name))
-            || demo.name(&crawled.peer).is_some_and(|name| matches_filter(filter, &name))
-            || matches_filter(filter, crawled.base58_id())
     }
 
     pub(crate) fn len(&self) -> usize {
@@ -152,6 +129,24 @@ impl<'a> CrawlList<'a> {
         };
         self.sort.apply_direction(rank)
     }
+}
+
+/// Returns for each crawled peer whether it matches `term`, also by a name that the crawl has not recorded: that of
+/// this node, of a demo node, or of a peer that it did not reach.
+fn search(crawl: &Crawl, term: &str, state: &State, demo: &DemoNetwork) -> Vec<bool> {
+    let claims = state.peers.filter_candidates().map(|peer| (peer.id, &peer.name));
+    let claimants = claims
+        .chain([(state.session.peer, &state.name)])
+        .filter(|(_, name)| name.as_deref().is_some_and(|name| matches_filter(term, name)))
+        .map(|(peer, _)| peer);
+    let demo_peers = crawl.peers.iter().map(|crawled| crawled.peer).take_while(|_| demo.exists());
+    let demo_nodes = demo_peers.filter(|peer| demo.name(peer).is_some_and(|name| matches_filter(term, &name)));
+
+    let mut results = crawl.search(term);
+    for index in claimants.chain(demo_nodes).filter_map(|peer| crawl.index_of(&peer)) {
+        results[index] = true;
+    }
+    results
 }
 
 /// Yields the items from greatest to least, sorting only as many as are consumed.
