@@ -36,6 +36,7 @@ use kadscope_engine::{
     command::ScreenFormat,
     dht::{Position, Timestamp},
     event::Warning,
+    remote::RemoteNode,
     replay::{PlaybackState, ReplaySession},
     session::{self, CommandTarget, Hub, ObservedState, RecordingOptions, Session, Signal, StateReceiver},
     state::{DemoNetwork, State, notices::NoticeKind},
@@ -245,7 +246,7 @@ pub async fn replay(mut settings: Settings, source: EventSource) -> Result<ExitR
     open.report_undelivered_writes();
     let remotes: Vec<_> = spare_controls.remotes().cloned().collect();
     drop(spare_controls);
-    for warning in remotes.iter().filter_map(|remote| remote.close()) {
+    for warning in remotes.iter().filter_map(RemoteNode::close) {
         stderr::print_message(&warning);
     }
 

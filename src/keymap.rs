@@ -348,6 +348,8 @@ fn mouse_action(mouse: MouseEvent, ui: &Ui, target: ClickTarget) -> Option<Actio
     match (mouse.kind, target) {
         (MouseEventKind::Down(MouseButton::Left), ClickTarget::KeyHint(key)) => hint_action(key, ui),
         (MouseEventKind::Down(MouseButton::Left), _) => Some(Action::Click(target)),
+        // Ctrl and the wheel are meant to zoom the terminal's font.
+        _ if mouse.modifiers.contains(KeyModifiers::CONTROL) => None,
         (MouseEventKind::ScrollDown, _) => Some(Action::Scroll(target, ROWS_PER_WHEEL_NOTCH)),
         (MouseEventKind::ScrollUp, _) => Some(Action::Scroll(target, -ROWS_PER_WHEEL_NOTCH)),
         _ => None,

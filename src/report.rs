@@ -16,6 +16,7 @@ use kadscope_engine::{
         Message, describe_routing_change, format_ago, format_long_duration, format_session_time, pluralize,
         preview_value,
     },
+    session::with_time_of_day,
     state::{
         DemoNetwork, Notice, PeerStatus, State,
         peers::changes::{NO_CHANGES_MESSAGE, NO_MATCHING_CHANGES_MESSAGE},
@@ -178,7 +179,8 @@ fn format_queries(SessionView { state, demo, .. }: SessionView) -> String {
     let mut lines = vec![pluralize(state.queries.len(), "query")];
     for query in state.queries.iter().rev() {
         let unfinished = || Message::from(query.kind.word()) + " " + query.format_short_target() + ": not finished";
-        lines.push(demo.render_for_script(&query.format_result().unwrap_or_else(unfinished)));
+        let result = query.format_result().unwrap_or_else(unfinished);
+        lines.push(demo.render_for_script(&with_time_of_day(result, state)));
     }
     lines.join("\n")
 }
@@ -186,7 +188,8 @@ fn format_queries(SessionView { state, demo, .. }: SessionView) -> String {
 /// Lists the notices, newest first.
 fn format_log(SessionView { state, demo, .. }: SessionView) -> String {
     let to_line = |notice: &Notice| {
-        format!("{} {}", format_session_time(notice.at), demo.render_for_script(&notice.kind.message()))
+        let message = with_time_of_day(notice.kind.message(), state);
+        format!("{} {}", format_session_time(notice.at), demo.render_for_script(&message))
     };
     state.notices.newest_first().map(to_line).collect::<Vec<_>>().join("\n")
 }

@@ -136,6 +136,8 @@ pub async fn run(config: Config) -> Result<Signal, Error> {
         }
     };
 
+    // Viewers and recordings can tell this end from a crash.
+    controller.commands.run_local("quit".to_owned(), || CommandReply::ok("stopping, as a signal has asked"));
     // Dropping the command sender stops the node.
     drop(controller);
     let result = lifecycle::finish_session(task, &hub).await;

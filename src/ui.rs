@@ -34,7 +34,7 @@ pub use page::{OpenPage, Page, Topic};
 pub use panes::{LookupView, Pane, View};
 pub use player::script::{CaptionParts, Progress, Script};
 pub use prompt::Prompt;
-pub use scroll::{ChartScroll, ChartStatus, ScrollArea, ScrollOffsets};
+pub use scroll::{ChartScroll, ChartStatus, PagePlace, ScrollArea, ScrollOffsets};
 pub use shown_record::ShownRecord;
 pub use source::Source;
 
@@ -235,6 +235,7 @@ impl Ui {
             AppAction::PlayScript(outline) => self.play_script(Script::from(*outline)),
             AppAction::OpenPage(page) => self.navigation.push_page(page.into()),
             AppAction::ClampScroll { max_scroll } => self.navigation.clamp_scroll(max_scroll),
+            AppAction::ReportPagePlace(place) => self.navigation.set_page_place(place),
             AppAction::ClampAreaScroll(limits) => self.navigation.scroll.clamp_to(limits),
             AppAction::ReportChart(status) => self.on_chart_reported(status),
             AppAction::ReportLayout { has_tabs } => self.navigation.set_tabs(has_tabs),

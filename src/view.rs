@@ -64,8 +64,9 @@ use ratatui::{
     text::{Line, Span},
 };
 
+use crate::ui::Ui;
 use chrome::{card, console, footer, header, overlay::Overlay, presentation, tabs};
-use plan::{Plan, is_body_covered};
+use plan::Plan;
 use widgets::{
     areas::{Areas, PaneAreas},
     ascii,
@@ -186,4 +187,9 @@ fn draw_page_or_pane(canvas: &mut Canvas, area: Rect, scene: &Scene) {
         Some(page) => pages::draw(canvas, area, scene, page),
         None => panes::draw(canvas, area, scene, scene.ui.pane()),
     }
+}
+
+/// Returns whether a page or a single pane takes the place of the three panes.
+fn is_body_covered(ui: &Ui) -> bool {
+    ui.top_page().is_some() || ui.is_zoomed() || ui.pane().is_full_screen()
 }

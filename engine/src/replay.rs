@@ -7,6 +7,7 @@ mod controls;
 mod model;
 mod playback;
 mod several;
+mod slot;
 mod source;
 mod sources;
 mod task;

@@ -27,7 +27,7 @@ pub use commands::{CommandReceipt, CommandSender, CommandTarget, RemoteCommand};
 pub use file_commands::run_file_command;
 pub use hub::{
     CommandOutcome, Hub, Progress, RecordingOptions, ShutdownReport, StopWork, UnfinishedWrites, ViewerHandle,
-    WriteCounts,
+    WriteCounts, with_time_of_day,
 };
 pub(crate) use mirror::Mirror;
 pub(crate) use observed::MAX_OBSERVED;

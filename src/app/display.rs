@@ -200,6 +200,9 @@ impl DisplayState {
 
         self.apply(ui, set_position);
         screen.draw(|frame| self.drawn = self.with_scene(ui, |scene| view::draw(frame, scene)))?;
+        if let Some(place) = self.drawn.page_place {
+            self.apply(ui, AppAction::ReportPagePlace(place));
+        }
         self.apply(ui, AppAction::ClampScroll { max_scroll: self.drawn.max_scroll });
         self.apply(ui, AppAction::ReportLayout { has_tabs: self.drawn.has_tabs });
         self.apply(ui, AppAction::ClampAreaScroll(self.drawn.scroll_limits));

@@ -149,11 +149,8 @@ Examples:
   kadscope check --rules paper --quiet alice.jsonl bob.jsonl";
 
 pub(super) const ATTACH_EXAMPLES: &str = r#"Examples:
-  # Attach to a node on this machine
+  # Attach to one or more nodes on this machine
   kadscope attach ~/node.socket
-
-  # Show several nodes in one chart
-  kadscope attach a.socket b.socket
 
   # Run one command on the node and exit
   kadscope attach ~/node.socket -c "get greeting"

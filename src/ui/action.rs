@@ -3,7 +3,7 @@
 
 use tui_input::InputRequest;
 
-use super::{ChartStatus, Page, Pane, Row, ScrollOffsets, Source, View, status_message::StatusMessage};
+use super::{ChartStatus, Page, PagePlace, Pane, Row, ScrollOffsets, Source, View, status_message::StatusMessage};
 use crate::script::Outline;
 use kadscope_engine::{
     command::Command,
@@ -120,6 +120,8 @@ pub enum AppAction {
     OpenPage(Page),
     /// Limit how far the top page is scrolled. Only a drawn frame reveals how long the page is.
     ClampScroll { max_scroll: u16 },
+    /// Remember which entry of the top page the last frame began with.
+    ReportPagePlace(PagePlace),
     /// Limit the scroll offset of each area to the maximum that the last frame could show.
     ClampAreaScroll(ScrollOffsets),
     /// Report whether the last frame had the chart.

@@ -16,13 +16,17 @@ impl Ui {
 
     pub(super) fn on_chart_reported(&mut self, status: ChartStatus) {
         self.navigation.chart = status;
+        let ChartStatus::Shown { height, .. } = status else { return };
+        if let Some(scroll) = &mut self.navigation.chart_scroll {
+            *scroll = ChartScroll { rows: scroll.rows_below(height), height: Some(height), ..*scroll };
+        }
         self.scroll_chart(0);
     }
 
     /// Scrolls the rows down toward the present, or up if `rows` is negative.
     pub(super) fn scroll_chart(&mut self, rows: i32) {
-        let limit = if let ChartStatus::Shown { scroll_limit } = self.navigation.chart { scroll_limit } else { 0 };
-        let scroll = self.navigation.chart_scroll.unwrap_or(ChartScroll { since: self.now, rows: 0 });
+        let limit = if let ChartStatus::Shown { scroll_limit, .. } = self.navigation.chart { scroll_limit } else { 0 };
+        let scroll = self.navigation.chart_scroll.unwrap_or(ChartScroll { since: self.now, rows: 0, height: None });
         let rows = scroll.rows.saturating_sub_signed(rows as isize).min(limit);
         self.navigation.chart_scroll = (rows > 0).then_some(ChartScroll { rows, ..scroll });
     }

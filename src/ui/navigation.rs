@@ -2,6 +2,7 @@
 
 mod copy;
 pub(super) mod mouse;
+mod own_nodes;
 pub(super) mod page_stack;
 
 pub(super) mod selection;
@@ -10,7 +11,8 @@ use kadscope_engine::event::CommandId;
 use std::collections::HashMap;
 
 use super::{
-    ChartScroll, ChartStatus, LookupView, OpenPage, Page, Pane, Row, ScrollArea, ScrollOffsets, Sort, Topic, Ui,
+    ChartScroll, ChartStatus, LookupView, OpenPage, Page, PagePlace, Pane, Row, ScrollArea, ScrollOffsets, Sort, Topic,
+    Ui,
     lists::{
         crawl_list::CrawlColumn,
         lookup::LookupColumn,
@@ -220,6 +222,13 @@ impl Navigation {
     pub(super) fn clamp_scroll(&mut self, max: u16) {
         if let Some(open) = self.pages.last_mut() {
             open.scroll = open.scroll.min(max);
+        }
+    }
+
+    pub(super) fn set_page_place(&mut self, place: PagePlace) {
+        if let Some(open) = self.pages.last_mut() {
+            open.scroll = place.scroll;
+            open.place = Some(place);
         }
     }
 

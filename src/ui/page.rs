@@ -1,6 +1,6 @@
 //! The pages that can cover the panes.
 
-use super::{Pane, Row};
+use super::{PagePlace, Pane, Row};
 use kadscope_engine::{
     command::{ChangeFilter, Listing},
     dht::{Key, PeerId, QueryId},
@@ -65,6 +65,8 @@ pub struct OpenPage {
     pub selected_row: Option<Row>,
     /// The number of lines scrolled past the selected row. The view clamps this to the end of the page.
     pub scroll: u16,
+    /// Where the last frame has shown the page.
+    pub place: Option<PagePlace>,
     /// The screen line of the selected row if it was clicked. Otherwise the view centers the row.
     pub clicked_line: Option<u16>,
     /// The text that the entries of the help, the log or the routing table changes must contain.
@@ -80,6 +82,6 @@ impl OpenPage {
 
 impl From<Page> for OpenPage {
     fn from(page: Page) -> Self {
-        Self { page, selected_row: None, scroll: 0, clicked_line: None, filter: String::new() }
+        Self { page, selected_row: None, scroll: 0, place: None, clicked_line: None, filter: String::new() }
     }
 }

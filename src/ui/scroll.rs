@@ -19,6 +19,8 @@ pub enum ChartStatus {
     Absent,
     Shown {
         scroll_limit: usize,
+        /// The number of rows below the tree.
+        height: usize,
     },
 }
 
@@ -28,7 +30,27 @@ pub struct ChartScroll {
     /// When the user left the present. Later entries are not counted, so that they do not move the rows.
     pub since: Timestamp,
     /// The number of rows below the last one that is shown.
-    pub rows: usize,
+    pub(super) rows: usize,
+    /// The height that `rows` refers to, once a frame has reported it.
+    pub(super) height: Option<usize>,
+}
+
+impl ChartScroll {
+    /// Returns the number of rows below the last one of `height`. The first row is the same at any height.
+    pub fn rows_below(self, height: usize) -> usize {
+        (self.rows + self.height.unwrap_or(height)).saturating_sub(height).max(1)
+    }
+}
+
+/// Where a frame has shown a page, in terms that hold at another size.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub struct PagePlace {
+    /// The width and the height.
+    pub size: (u16, u16),
+    /// The index of the top entry, such as a paragraph or a field.
+    pub entry: usize,
+    /// The offset at which that entry is at the top.
+    pub scroll: u16,
 }
 
 /// A number of rows for each [`ScrollArea`].

@@ -153,7 +153,7 @@ fn write_preformatted(writer: &mut PageWriter, text: &str) {
 
 /// Draws the visible lines of a page.
 fn draw_scrolled(canvas: &mut Canvas, frame: Rect, inside: Rect, scene: &Scene, page: PageWriter) {
-    let PageWriter { lines, rows, .. } = page;
+    let PageWriter { lines, rows, continuations, .. } = page;
     let area = padded(inside);
     let selected =
         rows.iter().find(|(row, _)| Some(*row) == scene.ui.selected_page_row()).map(|(_, lines)| lines.clone());
@@ -161,7 +161,8 @@ fn draw_scrolled(canvas: &mut Canvas, frame: Rect, inside: Rect, scene: &Scene, 
     // selectable row if it starts on the first screen, or the text above that row would be out of reach.
     let is_first_row = |lines: &Range<usize>| rows.first().is_some_and(|(_, first)| first == lines);
     let selected = selected.filter(|lines| !is_first_row(lines) || lines.start >= area.height.into());
-    let scrolled = Scrolled::new(scene, lines.len(), selected, area.height);
+    let mut scrolled = Scrolled::new(scene, lines.len(), selected, area.height);
+    scrolled.keep_place(canvas, scene, area, &continuations);
 
     canvas.write_lines(area, lines.into_iter().skip(scrolled.first_line).take(area.height.into()).collect());
     for (row, lines) in rows {

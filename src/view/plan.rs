@@ -20,6 +20,7 @@ use ratatui::layout::{Rect, Size};
 use super::{
     Scene,
     chrome::{card, header, notices, presentation},
+    is_body_covered,
     panes::{
         self,
         queries::{
@@ -36,7 +37,7 @@ use super::{
         picture,
     },
 };
-use crate::ui::{Page, Pane, Ui};
+use crate::ui::{Page, Pane};
 
 /// The height of a command's result that the map allows for when it chooses its layout. Most results fit.
 const LONG_NOTICE: u16 = 4;
@@ -197,9 +198,4 @@ fn divide_into_columns(window: Rect, scene: &Scene) -> Areas {
 fn is_page_a_picture(scene: &Scene) -> bool {
     matches!(scene.ui.top_page(), Some(Page::Query(_) | Page::Copies { .. } | Page::RoutingTable(_)))
         && card::has_caption(scene)
-}
-
-/// Returns whether a page or a single pane takes the place of the three panes.
-pub(super) fn is_body_covered(ui: &Ui) -> bool {
-    ui.top_page().is_some() || ui.is_zoomed() || ui.pane().is_full_screen()
 }

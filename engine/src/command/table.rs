@@ -90,12 +90,10 @@ pub const COMMANDS: &[CommandSpec] = &[
     .arguments("PEER MULTIADDR", "add 12D3KooWDpJ7As7BWAwRMfu1VU2WCqNjvq387JEYKDBj4kx6nXTN /ip4/127.0.0.1/tcp/4001")
     .aliases(&["add_address"])
     .effect(Effect::EditsTable),
-    command("forget", Group::Manage, Needs::Node, "remove a peer from the routing table", |args| {
-        Ok(Node(NodeCommand::Forget { peer: args.peer()? }))
-    })
-    .arguments("PEER", "forget 12D3KooWDpJ7As7BWAwRMfu1VU2WCqNjvq387JEYKDBj4kx6nXTN")
-    .aliases(&["remove_peer"])
-    .effect(Effect::EditsTable),
+    command("forget", Group::Manage, Needs::Node, "remove a peer from the routing table", parse_forget)
+        .arguments("PEER", "forget 12D3KooWDpJ7As7BWAwRMfu1VU2WCqNjvq387JEYKDBj4kx6nXTN")
+        .aliases(&["remove_peer"])
+        .effect(Effect::EditsTable),
     command("remove", Group::Manage, Needs::Node, "remove a record from this node's store", |args| {
         Ok(Node(NodeCommand::Remove { key: args.record_key()? }))
     })
@@ -348,7 +346,7 @@ pub const COMMANDS: &[CommandSpec] = &[
     command("log", Group::View, Needs::Nothing, "show all notices, newest first", |_| {
         Ok(Session(SessionCommand::Show(Listing::Log)))
     }),
-    command("network", Group::View, Needs::Nothing, "show the nodes of the demo network, or the last crawl", |_| {
+    command("network", Group::View, Needs::Nothing, "show the nodes of a demo or a viewer, or the last crawl", |_| {
         Ok(Session(SessionCommand::Show(Listing::Network)))
     }),
     command("records", Group::View, Needs::Nothing, "show the records stored on this node, or on NODE", |args| {
@@ -538,7 +536,12 @@ const MAC_OPTION_KEYS: [(char, &str); 9] = [
 pub(crate) const NO_LISTING: &str = "a DHT cannot be listed or searched; `records` shows what this node stores";
 
 /// The commands of other key-value stores and shells, each with what to do instead.
-const HABITS: [(&[&str], &str); 7] = [
+const HABITS: [(&[&str], &str); 8] = [
+    (
+        &["join"],
+        "to join a network, `dial` one of its peers. To watch a join in a demo, type `spawn --paused`, `be NODE` and \
+         `bootstrap`",
+    ),
     (&["whoami"], "to see this node's ID and addresses, use `id`"),
     (&["set", "write"], "to store a value, use `put KEY VALUE`"),
     (&["del", "delete", "rm"], "to remove a value from this node, use `remove KEY`"),
@@ -595,6 +598,18 @@ fn step(args: &mut ArgumentReader<'_>) -> Result<Command, ParseError> {
         return Err(ParseError::new(word.span.clone(), advice.to_owned()));
     }
     Ok(Node(NodeCommand::Step { steps: args.optional_count("steps")?.unwrap_or(1) as u64 }))
+}
+
+/// Parses `forget`, which courses also use for a key.
+fn parse_forget(args: &mut ArgumentReader<'_>) -> Result<Command, ParseError> {
+    let has_word = !args.is_at_end();
+    let peer = args.peer().map_err(|mut error| {
+        if has_word {
+            error.message.push_str(". To forget a key, use `remove KEY` or `unprovide KEY`");
+        }
+        error
+    })?;
+    Ok(Node(NodeCommand::Forget { peer }))
 }
 
 /// Parses the optional topic of `help`: a command, or a glossary term of one or more words.

@@ -178,10 +178,11 @@ impl Node {
             return CommandReply::unknown_key(key, format!("remove {}: not in this node's store", display_key(key)));
         }
 
+        let republishing = if store.is_published(&kad_key) { "republishing has stopped, but " } else { "" };
         store.remove(&kad_key);
         let write_error = write_error_reply(self.ctx.kad(), "remove");
         let text = format!(
-            "remove {}: removed from this node's store; copies on other peers remain until they expire",
+            "remove {}: removed from this node's store; {republishing}copies on other peers remain until they expire",
             display_key(key)
         );
         write_error.unwrap_or_else(|| CommandReply::ok(text))

@@ -298,6 +298,11 @@ impl Store {
         self.write_error.take().map(|cause| WriteError { file, cause })
     }
 
+    /// Returns whether this node has put the value itself, and keeps it alive.
+    pub(super) fn is_published(&self, key: &RecordKey) -> bool {
+        self.value_infos.get(key).is_some_and(|info| matches!(info.role, Role::Own))
+    }
+
     /// Returns whether this node provides a key.
     pub(super) fn is_provided(&self, key: &RecordKey) -> bool {
         self.find_provider(key, &self.me).is_some()

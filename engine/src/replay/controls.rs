@@ -97,7 +97,10 @@ impl ReplayControls {
     /// Runs a command that writes a file, and returns its result.
     pub fn run_file_command(&self, command: &SessionCommand, renderers: Renderers<'_>) -> CommandReply {
         let result = match (command, self.remote()) {
-            (SessionCommand::Record { file: Some(file), .. }, Some(remote)) => remote.start_recording(file),
+            (SessionCommand::Record { file: Some(file), last }, Some(remote)) => {
+                let extent = if last.is_some() { ", from the first event that this viewer has" } else { "" };
+                remote.start_recording(file).map(|message| message + extent)
+            }
             (SessionCommand::Record { file: None, .. }, Some(remote)) => remote.stop_recording(),
             (SessionCommand::Export { file, last: None }, _) => renderers.save_document(file, None),
             (SessionCommand::Screen { file, format }, _) => renderers.save_screen(file, *format),

@@ -3,6 +3,7 @@
 
 use std::{
     collections::HashMap,
+    mem,
     sync::Arc,
     time::{Duration, SystemTime},
 };
@@ -10,7 +11,7 @@ use std::{
 use crate::{
     command::{Command, Context, Effect, NodeCommand, effect_of, is_pacing_line, parse, parse_node_index},
     demo::MAX_NODES,
-    dht::{Direction, IdSpace, KEY_BITS, NodeEvent, PeerId, QueryId, Rpc, SessionInfo, Timestamp},
+    dht::{Cause, Direction, IdSpace, KEY_BITS, NodeEvent, PeerId, QueryId, Rpc, SessionInfo, Timestamp},
     event::{CommandId, Event, NodeIndex, RecordKind, StartedNodes, Warning},
     recording::{Milestone, Replayable},
     session::MAX_OBSERVED,
@@ -79,6 +80,8 @@ pub struct ReplayModel {
     history: Arc<RunHistory>,
     last_event_at: Timestamp,
     last_result_at: Option<Timestamp>,
+    /// Whether the latest command was `quit`, which a service records when it is told to stop.
+    is_quitting: bool,
     /// The progress of each running query.
     progress: HashMap<QueryId, QueryProgress>,
     /// The latest command that changes the demo network if it succeeds.
@@ -133,10 +136,23 @@ impl ReplayModel {
         Self { history: ended.history, ..Self::default() }
     }
 
+    /// Returns whether an event ends a command. A viewer's own notices are results without one.
+    fn is_result(&self, event: &Event) -> bool {
+        match event {
+            Event::CommandFinished { command_id, .. } => *command_id != CommandId::default(),
+            Event::Node(NodeEvent::QueryFinished { query, .. }) => {
+                let query = self.state().and_then(|state| state.queries.get(*query));
+                query.is_some_and(|query| matches!(query.cause, Cause::Command(_)))
+            }
+            _ => false,
+        }
+    }
+
     fn end_run(&mut self) {
         let Some(state) = self.shared_state() else { return };
         let is_script = self.last_result_at.take().is_some_and(|at| self.last_event_at.since(at) < SCRIPT_EXIT_TIME);
-        Arc::make_mut(&mut self.history).end_run(&state, self.last_event_at, is_script);
+        let has_quit = mem::take(&mut self.is_quitting) || is_script;
+        Arc::make_mut(&mut self.history).end_run(&state, self.last_event_at, has_quit);
     }
 
     fn observed_peer(&self) -> Option<PeerId> {
@@ -357,10 +373,15 @@ impl Replayable for ReplayModel {
                 guests.on_disconnected(NodeIndex::FIRST, peer);
                 guests.on_dial_failed(peer);
             }
-            Event::CommandFinished { .. } => self.last_result_at = Some(at),
             _ => {}
         }
         self.last_event_at = at;
+        if self.is_result(&event) {
+            self.last_result_at = Some(at);
+        }
+        if let Event::Command { line, .. } = &event {
+            self.is_quitting = line == "quit";
+        }
 
         if let Some(node) = self.visited.last_mut() {
             let state = Arc::make_mut(&mut node.state);

@@ -10,15 +10,14 @@ use std::{
 
 use super::{
     ReplayModel, ReplaySession, open_recording, seek_to_first_event,
+    slot::{Opened, Slot, find_mismatch, identify_run, state_of},
     source::{LiveSource, Source, open_remote},
-    sources::{Slot, Sources},
+    sources::{SNAPSHOT_TIME, Sources},
     task::spawn_player,
 };
 use crate::{
-    dht::PeerId,
     recording::{OpenError, Player},
     remote::{AttachTarget, RemoteNode},
-    state::State,
 };
 
 const MAX_SOURCES: usize = 64;
@@ -26,9 +25,6 @@ const RETRY_INTERVAL: Duration = Duration::from_millis(500);
 /// How long the viewer waits for further live sources once one has answered, and for the settings of a live node.
 const PATIENCE: Duration = Duration::from_secs(2);
 const POLL_INTERVAL: Duration = Duration::from_millis(10);
-
-/// The index of a source, and the result of an attempt to open it.
-pub(super) type Opened = (usize, Result<Source, OpenError>);
 
 /// A path, and why the sources cannot be shown because of it.
 type Refusal = (PathBuf, OpenError);
@@ -94,28 +90,6 @@ pub fn open_several(mut paths: Vec<PathBuf>, is_live: bool) -> Result<ReplaySess
     spawn_player(sources, false).map_err(|error| (path, error))
 }
 
-/// Puts the result of a later attempt into its slot.
-pub(super) fn admit(slots: &mut [Slot], (index, result): Opened) {
-    let fault = match &result {
-        Ok(source) => find_mismatch(slots, source).or_else(|| find_twin(slots, source)),
-        Err(error) if error.is_not_running() => None,
-        Err(error) => Some(error.to_string()),
-    };
-    let Some(slot) = slots.get_mut(index) else { return };
-    slot.source = result.ok().filter(|_| fault.is_none());
-    slot.fault = fault;
-}
-
-/// Returns what a node without a name goes by.
-pub(super) fn file_name(path: &Path) -> String {
-    let name = path.file_name().unwrap_or(path.as_os_str()).to_string_lossy();
-    let parts = name.split('.').filter(|part| !["sock", "socket", "jsonl", "json", "gz", ""].contains(part));
-    let stem = parts.collect::<Vec<&str>>().join("-");
-    // The socket of a service is often called only that, in a folder with the service's name.
-    let folder = path.parent().and_then(Path::file_name).map(|folder| folder.to_string_lossy().into_owned());
-    if stem.is_empty() { folder.unwrap_or_else(|| name.into_owned()) } else { stem }
-}
-
 /// Reports each attempt to open a source, until one succeeds or the viewer has closed.
 fn keep_opening(index: usize, path: &Path, is_live: bool, count: usize, opened_tx: &Sender<Opened>) {
     loop {
@@ -130,7 +104,8 @@ fn keep_opening(index: usize, path: &Path, is_live: bool, count: usize, opened_t
 
 /// Opens a recording at its node's initial state, once its end is known.
 fn open_whole(path: &Path, count: usize) -> Result<Source, OpenError> {
-    let player = open_recording(path, &|_| ())?;
+    let mut player = open_recording(path, &|_| ())?;
+    player.seek_to_time(player.position().time.after(SNAPSHOT_TIME));
     player.share_budget(count);
     player.wait_for_end_time();
     Ok(Source::new(player, None))
@@ -157,40 +132,6 @@ fn open_live(path: &Path, count: usize) -> Result<Source, OpenError> {
         }
     }
     Ok(Source::new(player, Some(live)))
-}
-
-fn state_of(source: &Source) -> Option<&State> {
-    source.player.state().state()
-}
-
-fn identify_run(state: &State) -> (PeerId, Option<SystemTime>) {
-    (state.session.peer, state.session.started)
-}
-
-/// Returns why a source cannot be shown beside those that are open.
-fn find_mismatch(slots: &[Slot], source: &Source) -> Option<String> {
-    let state = state_of(source)?;
-    if state.session.is_demo() {
-        return Some("this is a demo network, which has all of its nodes already; open it alone".to_owned());
-    }
-    if state.session.started.is_none() {
-        return Some("this log has no start time, so it cannot be played beside others; open it alone".to_owned());
-    }
-    let (path, other) = slots.iter().find_map(|slot| Some((slot.path.display(), state_of(slot.source.as_ref()?)?)))?;
-    let (protocol, other_protocol) = (&state.session.protocol, &other.session.protocol);
-    if protocol != other_protocol {
-        return Some(format!("this node speaks {protocol}, but {path} speaks {other_protocol}"));
-    }
-    // Another program does not report its key.
-    let knows_keys = state.session.program.is_none() && other.session.program.is_none();
-    (knows_keys && state.swarm_key_fingerprint != other.swarm_key_fingerprint)
-        .then(|| format!("this node and {path} have different swarm keys"))
-}
-
-fn find_twin(slots: &[Slot], source: &Source) -> Option<String> {
-    let run = state_of(source).map(identify_run);
-    let twin = slots.iter().find(|slot| slot.source.as_ref().and_then(state_of).map(identify_run) == run)?;
-    Some(format!("this is the same node as {}", twin.path.display()))
 }
 
 /// Returns the times of day of the first and the last event that have been indexed.

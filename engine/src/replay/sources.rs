@@ -7,11 +7,11 @@ use std::{
 };
 
 use super::{
-    SeekDirection,
+    ReplayModel, SeekDirection,
     controls::Selection,
     model::placeholder_peer_id,
     seek_to_initial_state,
-    several::{self, Opened},
+    slot::{self, Opened, Slot},
     source::Source,
 };
 use crate::{
@@ -24,18 +24,9 @@ use crate::{
 /// A replay of several nodes begins when those that were started within this time of the first are up.
 const STARTUP_TIME: Duration = Duration::from_secs(30);
 /// The time that a node takes to report its initial state.
-const SNAPSHOT_TIME: Duration = Duration::from_millis(100);
+pub(super) const SNAPSHOT_TIME: Duration = Duration::from_millis(100);
 /// A file cannot say that its node has crashed, but a node with peers pings them more often than this.
 const MAX_QUIET_TIME: Duration = Duration::from_secs(45);
-
-/// A source as the user has named it.
-pub(super) struct Slot {
-    pub(super) path: PathBuf,
-    /// This is `None` until the node has been up.
-    pub(super) source: Option<Source>,
-    /// Why the source cannot be opened, unless its node is only not running.
-    pub(super) fault: Option<String>,
-}
 
 pub(super) struct Sources {
     slots: Vec<Slot>,
@@ -215,7 +206,7 @@ impl Sources {
     /// Takes the sources that have come up, and reopens those that were replaced. Returns whether one was replaced.
     pub(super) fn refresh(&mut self) -> bool {
         while let Some(opened) = self.arrivals.as_ref().and_then(|arrivals| arrivals.try_recv().ok()) {
-            several::admit(&mut self.slots, opened);
+            slot::admit(&mut self.slots, opened);
         }
         let replaced_count = self.iter_mut().map(Source::reopen_if_replaced).filter(|is_replaced| *is_replaced).count();
         self.share_budget();
@@ -231,9 +222,9 @@ impl Sources {
 
     fn describe_slot(&self, index: usize, slot: &Slot, time: Timestamp, is_live: bool) -> OwnNode {
         let model = slot.source.as_ref().map(|source| source.player.state());
-        let known = model.and_then(|model| model.shared_state());
+        let known = model.and_then(ReplayModel::shared_state);
         let mut node = OwnNode {
-            name: known.as_ref().and_then(|state| state.name.clone()).unwrap_or_else(|| several::file_name(&slot.path)),
+            name: known.as_ref().and_then(|state| state.name.clone()).unwrap_or_else(|| slot::file_name(&slot.path)),
             peer: known.as_ref().map_or_else(|| placeholder_peer_id(NodeIndex(index)), |state| state.session.peer),
             state: None,
             now: Timestamp::default(),

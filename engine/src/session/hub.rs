@@ -48,7 +48,7 @@ use recent::{RecentEvents, estimate_entry_size};
 use recording::Recording;
 
 pub(super) use key_queue::{Dispatch, InboxFull, Scheduling, busy_message};
-pub use progress::{CommandOutcome, Progress};
+pub use progress::{CommandOutcome, Progress, with_time_of_day};
 pub use recording::RecordingOptions;
 pub use writes::{UnfinishedWrites, WriteCounts};
 

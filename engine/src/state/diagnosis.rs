@@ -7,7 +7,6 @@ mod ipv6;
 mod loopback;
 mod losses;
 mod own_address;
-pub mod own_nodes;
 pub mod program;
 pub mod query;
 pub(super) mod rules;

@@ -1,6 +1,8 @@
 //! The *own nodes* of a viewer, which are those of its sources if it has several. Each keeps its [`State`], and all
 //! else is computed from those, so a jump back in a replay needs no care.
 
+pub mod problems;
+
 use std::{
     cmp::Reverse,
     collections::HashMap,
@@ -8,11 +10,9 @@ use std::{
     time::{Duration, SystemTime},
 };
 
-use super::{
-    Query, State,
-    diagnosis::own_nodes::{self, Problem, Reach},
-};
+use super::{Query, State};
 use crate::dht::{Mode, PeerId, Timestamp, short_id};
+use problems::{Problem, Reach};
 
 /// How many queries are kept of each node's earlier runs, and how many are listed of its present one.
 const MAX_QUERIES_PER_NODE: usize = 50;
@@ -25,8 +25,8 @@ const MAX_JOINT_PEERS: usize = 1_000;
 pub struct Run {
     pub started: SystemTime,
     pub peer: PeerId,
-    /// Whether the run has ended right after the result of a command, as a script does.
-    pub has_ended_as_script: bool,
+    /// Whether the run has ended with `quit`, or right after the result of a command, as a script does.
+    pub has_quit: bool,
 }
 
 /// What a source has shown of a node that outlives the node's state.
@@ -41,13 +41,13 @@ pub struct RunHistory {
 impl RunHistory {
     pub(crate) fn begin_run(&mut self, started: SystemTime, peer: PeerId) {
         self.runs.drain(..(self.runs.len() + 1).saturating_sub(MAX_RUNS));
-        self.runs.push(Run { started, peer, has_ended_as_script: false });
+        self.runs.push(Run { started, peer, has_quit: false });
     }
 
     /// Ends the present run, whose last event happened at `end`.
-    pub(crate) fn end_run(&mut self, state: &State, end: Timestamp, has_ended_as_script: bool) {
+    pub(crate) fn end_run(&mut self, state: &State, end: Timestamp, has_quit: bool) {
         if let Some(run) = self.runs.last_mut() {
-            run.has_ended_as_script = has_ended_as_script;
+            run.has_quit = has_quit;
         }
         let keep = |query: &Query| {
             Some((state.wall_clock_at(query.started)?, state.queries.share_as_finished(query.id, end)?))
@@ -134,7 +134,7 @@ impl OwnNodes {
         let mut own =
             Self { queries: list_queries(&nodes, wall), nodes, current, wall: Some(wall), joints, ..Self::default() };
         own.reaches = own.nodes.iter().map(|node| Reach::new(&own, node)).collect();
-        own.problems = own_nodes::find_problems(&own);
+        own.problems = problems::find_problems(&own);
         own
     }
 

@@ -212,7 +212,12 @@ impl Ui {
         if let Command::Demo(DemoCommand::Be { node, .. }) = &command
             && demo.own.exist()
         {
-            let index = if let NodeSelector::Peer(peer) = node { demo.own.index_of(peer) } else { None };
+            let index = if let NodeSelector::Peer(peer) = node {
+                demo.own.index_of(peer)
+            } else {
+                // A name such as `n1` is parsed like that of a demo node.
+                demo.own.nodes.iter().position(|own| own.name == node.to_string())
+            };
             let Some(index) = index else { return self.show_error("`be` takes one of your nodes, which F6 lists") };
             return self.switch_to_own_node(index, &demo.own);
         }
@@ -377,10 +382,8 @@ impl Ui {
                 "`--output -` works only in `kadscope run` and `kadscope attach -c`; name a file instead"
             }
             SessionCommand::Export { last: Some(_), .. } if self.is_replay() => UNAVAILABLE_IN_REPLAY_MESSAGE,
-            SessionCommand::Export { last: Some(_), .. } | SessionCommand::Record { last: Some(_), .. }
-                if !self.is_live() =>
-            {
-                "`--last` does not work in a viewer; use `record FILE` to save everything received so far"
+            SessionCommand::Export { last: Some(_), .. } if !self.is_live() => {
+                "`export --last` does not work in a viewer; use `record FILE` to save everything received so far"
             }
             _ => return None,
         };

@@ -21,7 +21,7 @@ use ratatui::{
 };
 
 use crate::{
-    ui::{Pane, View},
+    ui::{LookupView, Pane, View},
     view::{
         Scene,
         widgets::{
@@ -76,7 +76,7 @@ fn border_hint(canvas: &Canvas, area: Rect, inside: Rect, scene: &Scene) -> Opti
     scene.ui.followed_query(scene.state)?;
     let lacks_tree = || {
         let has_room = lookup_map::lookup_height(scene, inside, canvas.frame.area()) < inside.height;
-        !has_room && !figure::needs_lookup(scene) && !scene.state.is_alone()
+        !has_room && !needs_lookup(scene) && !scene.state.is_alone()
     };
     let (pane, purpose) = match canvas.layout.figure {
         Figure::Lookup if lacks_tree() => (Pane::Nodes, "tree"),
@@ -123,6 +123,13 @@ fn title(scene: &Scene, figure: Figure) -> Vec<Part> {
 /// Returns whether a script or a presenter is explaining the lookup, which then gets nearly all the room.
 fn is_narrated(scene: &Scene) -> bool {
     !is_browsed(scene) && scene.hides.other_queries
+}
+
+/// Returns whether the user or a script has asked for another figure than the chart.
+fn needs_lookup(scene: &Scene) -> bool {
+    let ui = scene.ui;
+    let has_other_figure = scene.hides.idle_hint && scene.chart_size.is_none();
+    is_browsed(scene) || ui.lookup_view() != LookupView::Diagram || ui.guess().is_some() || has_other_figure
 }
 
 fn is_browsed(scene: &Scene) -> bool {

@@ -19,9 +19,11 @@ impl Scene<'_> {
         if self.suggests_commands() { advice } else { T::default() }
     }
 
-    /// Returns whether `put` is a good first command. A client is usually there to look at somebody else's network.
+    /// Returns whether `put` is a good first command. A client or a viewer is usually there to look at a network that
+    /// others rely on.
     pub(in crate::view) fn suggests_put(&self) -> bool {
-        self.state.session.mode == Mode::Server && !self.state.stores_only_signed_values
+        let is_service = self.is_played_back() && !self.demo.exists();
+        !is_service && self.state.session.mode == Mode::Server && !self.state.stores_only_signed_values
     }
 
     /// Returns whether all nodes of the network and their stores are known, as they are in a demo.

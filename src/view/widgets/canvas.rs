@@ -12,7 +12,7 @@ use ratatui::{
 
 use super::{figure::Figure, layout::Layout};
 use crate::{
-    ui::{ChartStatus, ClickTarget, ScrollOffsets},
+    ui::{ChartStatus, ClickTarget, PagePlace, ScrollOffsets},
     view::Theme,
 };
 
@@ -21,6 +21,7 @@ use crate::{
 pub struct FrameInfo {
     /// How far the open page can be scrolled, in lines. The length of a page is only known once it is drawn.
     pub max_scroll: u16,
+    pub page_place: Option<PagePlace>,
     /// How far the mouse wheel can scroll each area other than the page, such as the notices.
     pub scroll_limits: ScrollOffsets,
     /// The clickable areas, in drawing order. If two overlap, the later one gets the click.

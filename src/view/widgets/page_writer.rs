@@ -7,7 +7,7 @@ use ratatui::{
     text::{Line, Span},
 };
 
-use super::{line, prose::Prose, text};
+use super::{line, prose::Prose, scroll::Continuations, text};
 use crate::{
     ui::Row,
     view::{Scene, Theme},
@@ -37,6 +37,8 @@ pub(crate) struct PageWriter {
     pub(crate) lines: Vec<Line<'static>>,
     /// The selectable rows, each with the range of its lines.
     pub(crate) rows: Vec<(Row, Range<usize>)>,
+    /// The lines that begin no entry, because they continue a wrapped one.
+    pub(crate) continuations: Continuations,
     pub(crate) width: usize,
     label_width: usize,
     theme: Theme,
@@ -44,7 +46,14 @@ pub(crate) struct PageWriter {
 
 impl PageWriter {
     pub(crate) fn new(scene: &Scene, width: u16) -> Self {
-        Self { lines: Vec::new(), rows: Vec::new(), width: width.into(), label_width: LABEL_WIDTH, theme: *scene.theme }
+        Self {
+            lines: Vec::new(),
+            rows: Vec::new(),
+            continuations: Continuations::default(),
+            width: width.into(),
+            label_width: LABEL_WIDTH,
+            theme: *scene.theme,
+        }
     }
 
     /// Creates a writer with narrow labels, for a detail area.
@@ -57,6 +66,7 @@ impl PageWriter {
         let headline = text::escape(&answer.headline);
         let paragraph = format!("{headline} {}", text::escape(&answer.explanation));
         let mut bold_left = headline.chars().filter(|c| *c != ' ').count();
+        let start = self.lines.len();
         for mut bold in text::wrap(paragraph.trim_end(), self.width) {
             // Find where the bold headline ends in this line by counting characters. Spaces are not counted, because
             // wrapping drops some of them.
@@ -66,17 +76,18 @@ impl PageWriter {
             bold_left -= bold.chars().filter(|c| *c != ' ').count();
             self.lines.push(Line::from(vec![Span::styled(bold, self.theme.strong), Span::raw(rest)]));
         }
+        self.continuations.add_entry(start..self.lines.len());
     }
 
     /// Adds a paragraph of secondary text.
     pub(crate) fn note(&mut self, note: &str) {
         let style = self.theme.quiet;
-        self.lines.extend(text::wrap_escaped(note, self.width).into_iter().map(|line| line.style(style)));
+        self.add_entry(text::wrap_escaped(note, self.width).into_iter().map(|line| line.style(style)));
     }
 
     /// Adds a paragraph of secondary text that names a command.
     pub(crate) fn advice(&mut self, scene: &Scene, advice: &Prose) {
-        self.lines.extend(advice.wrap(scene, self.theme.quiet, self.width));
+        self.add_entry(advice.wrap(scene, self.theme.quiet, self.width));
     }
 
     /// Adds a label, and one line beside it that is truncated if necessary.
@@ -87,7 +98,7 @@ impl PageWriter {
     /// Adds a selectable row. Its lines are not wrapped.
     pub(crate) fn row(&mut self, row: Row, lines: Vec<Line<'static>>) {
         let start = self.lines.len();
-        self.lines.extend(lines);
+        self.add_entry(lines);
         self.rows.push((row, start..self.lines.len()));
     }
 
@@ -114,7 +125,7 @@ impl PageWriter {
 
     /// Adds a paragraph, wrapped to the width of the page.
     pub(crate) fn paragraph(&mut self, paragraph: &str) {
-        self.lines.extend(text::wrap_escaped(paragraph, self.width));
+        self.add_entry(text::wrap_escaped(paragraph, self.width));
     }
 
     /// Adds a label, and a wrapped text beside it.
@@ -152,6 +163,7 @@ impl PageWriter {
     fn labeled(&mut self, label: &str, label_style: Style, lines: Vec<Line<'static>>) {
         let label_width = self.width - self.value_width();
         let mut label = text::escape(label).into_owned();
+        let start = self.lines.len();
         if !label.is_empty() && text::width(&label) >= label_width {
             self.lines.push(Line::styled(text::truncate(&label, self.width).into_owned(), label_style));
             label.clear();
@@ -162,6 +174,13 @@ impl PageWriter {
             spans.extend(line.spans.into_iter().map(|span| span.patch_style(line.style)));
             self.lines.push(Line::from(spans));
         }
+        self.continuations.add_entry(start..self.lines.len());
+    }
+
+    fn add_entry(&mut self, lines: impl IntoIterator<Item = Line<'static>>) {
+        let start = self.lines.len();
+        self.lines.extend(lines);
+        self.continuations.add_entry(start..self.lines.len());
     }
 
     pub(crate) fn value_width(&self) -> usize {

@@ -57,8 +57,10 @@ impl StatusLabel {
                 Self { glyph: "@", word: "this node", style: scene.theme.strong_accent }
             }
             _ if scene.is_stopped(peer) => Self::new(scene, PeerStatus::Unreachable),
+            // A connection of this node would be taken for one of the table's owner.
+            Some(PeerStatus::Connected) => Self { style: Style::new(), ..Self::new(scene, PeerStatus::Known) },
             Some(PeerStatus::Known) => Self { style: Style::new(), ..Self::for_peer(scene, peer) },
-            Some(_) => Self::for_peer(scene, peer),
+            Some(PeerStatus::Unreachable) => Self::for_peer(scene, peer),
             None => Self { glyph: "?", word: "unknown", style: scene.theme.quiet },
         }
     }

@@ -13,9 +13,27 @@ use super::{
     list::Overflow,
 };
 use crate::{
-    ui::{ClickTarget, Row},
+    ui::{ClickTarget, PagePlace, Row},
     view::Scene,
 };
+
+/// The numbers of the lines that continue an entry, in ascending order.
+#[derive(Default)]
+pub(crate) struct Continuations(Vec<usize>);
+
+impl Continuations {
+    pub(crate) fn add_entry(&mut self, lines: Range<usize>) {
+        self.0.extend(lines.skip(1));
+    }
+
+    fn entry_at(&self, line: usize) -> usize {
+        line - self.0.partition_point(|continuation| *continuation <= line)
+    }
+
+    fn first_line_of(&self, entry: usize) -> usize {
+        self.0.iter().fold(entry, |line, continuation| line + usize::from(*continuation <= line))
+    }
+}
 
 #[derive(Clone, Copy)]
 pub(crate) struct Scrolled {
@@ -43,6 +61,17 @@ impl Scrolled {
         });
         let first_line = anchor.saturating_add(scene.ui.page_scroll().into()).min(max_first_line);
         Self { first_line, max_first_line, anchor, height }
+    }
+
+    /// Keeps the top entry in view if the page has another size than in the last frame, and records the new place.
+    pub(crate) fn keep_place(&mut self, canvas: &mut Canvas, scene: &Scene, area: Rect, wraps: &Continuations) {
+        let size = (area.width, area.height);
+        let last_place = scene.ui.pages().last().filter(|page| page.scroll > 0).and_then(|page| page.place);
+        if let Some(place) = last_place.filter(|place| place.size != size) {
+            self.first_line = wraps.first_line_of(place.entry).clamp(self.anchor, self.max_first_line);
+        }
+        let scroll = to_u16(self.first_line - self.anchor);
+        canvas.drawn.page_place = Some(PagePlace { size, entry: wraps.entry_at(self.first_line), scroll });
     }
 
     /// Makes the lines of a row clickable, and highlights them if the row is selected.

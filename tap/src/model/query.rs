@@ -82,6 +82,7 @@ pub enum Cause {
 
 /// How a query ended.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize, Default)]
+#[expect(clippy::struct_excessive_bools, reason = "each is a field of the recorded event")]
 pub struct Outcome {
     /// Whether the query ran into kad's query timeout.
     #[serde(default, skip_serializing_if = "is_default")]

@@ -260,7 +260,7 @@ fn invalid_script_or_arguments_run_nothing() {
         ),
         (
             &["--demo=9", "-c", "closest n7", "-c", "forget n1234567"],
-            "kadscope: -c option 2: forget: node n1234567 does not exist in this session\n",
+            "kadscope: -c option 2: forget: node n1234567 does not exist in this session. To forget a key, use `remove KEY` or `unprovide KEY`\n",
         ),
         (&["--no-mdns", "-c", "kill bob"], "kadscope: -c: kill bob: needs a demo network; start one with --demo\n"),
         (&["--no-mdns", "-c", "kill n3"], "kadscope: -c: kill n3: needs a demo network; start one with --demo\n"),

@@ -311,9 +311,10 @@ fn sybils_are_marked_in_diagram_and_header() {
     lecture.run_successfully(&["run", "lecture.kad"]);
     let screen = lecture.read("put.txt");
     for number in 60..64 {
-        let row = screen.lines().find(|line| line.contains(&format!("n{number} ")) && line.contains('▲'));
-        assert_contains(row.unwrap_or(&screen), "discarded°");
+        let row = screen.lines().find(|line| line.contains(&format!("▶× n{number}: ")));
+        assert_contains(row.unwrap_or_else(|| panic!("no store on n{number}:\n{screen}")), "°");
     }
+    assert_contains(&screen, "discarded it°");
     assert_contains(&screen.lines().take(2).collect::<String>(), "4 sybils");
 }
 
@@ -354,9 +355,10 @@ fn diagram_is_saved_alone_and_cropped() {
 
     let text = lecture.read("x.txt");
     let lines: Vec<&str> = text.lines().collect();
-    assert_contains(lines[0], "hop 1");
+    assert_contains(lines[0], "put a = b → stored");
+    assert_contains(&text, "hop 1");
     assert_contains(&text, "hash of “a”");
-    assert_contains(lines[lines.len() - 1], "match the key");
+    assert_contains(lines[lines.len() - 1], "path to ");
     assert_lacks(&text, "acknowledged");
     assert_lacks(&text, "\n\n\n");
 

@@ -350,6 +350,7 @@ pub(crate) enum MouseButton {
     Right = 2,
     WheelUp = 64,
     WheelDown = 65,
+    CtrlWheelUp = 80,
 }
 
 /// Starts a program, closes its terminal as soon as it shows `marker`, and returns the exit status.

@@ -84,7 +84,7 @@ async fn headline_names_the_size_limit_and_an_expiry() {
     kad.store_mut().put(Record { expires, ..greeting_record() }).expect("the store rejected the record");
     kad.get_record(greeting_key());
     spawn_swarm(swarm);
-    attach_wide(&file).wait_for("Not found: this node's copy expired ");
+    attach_wide(&file).wait_for("→ not found: this node's copy expired ");
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -345,12 +345,6 @@ impl<'a> ArgumentReader<'a> {
 
     fn parse_selector(&mut self, word: &Word<'_>) -> Result<NodeSelector, ParseError> {
         let text = word.unquoted();
-        // Outside a demo, a node may have a name such as `n1`.
-        if !self.context.is_demo
-            && let NameMatch::One(peer) = self.resolve_peer(text)
-        {
-            return Ok(NodeSelector::Peer(peer));
-        }
         if let Some((kind @ ("random" | "holders" | "closest" | "far"), parameters)) = text.split_once(':') {
             return self.parse_counted_selector(word, kind, parameters);
         }

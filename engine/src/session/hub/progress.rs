@@ -15,6 +15,7 @@ use crate::{
     node::CommandSignal,
     recording::line::{CommandResult, Derived, FinishedQuery},
     state::{Lookup, PeerStatus, Query, State, notices::NoticeKind},
+    time_of_day,
 };
 
 const DROPPED_RESULT: &str = "finished, but its result was dropped because hundreds of other queries ran meanwhile";
@@ -53,10 +54,12 @@ impl CommandOutcome {
 
     /// Returns `None` if the query has no result yet.
     fn from_query(command_id: CommandId, query: &Query, state: &State) -> Option<Self> {
+        let notice = query.result_notice()?;
         Some(Self {
+            headline: with_time_of_day(notice.message(), state),
             values: query.values.iter().map(|found| found.value.clone()).collect(),
             peers: found_peers(query, state),
-            ..Self::new(command_id, query.verdict.as_ref()?.code, query.result_notice()?)
+            ..Self::new(command_id, query.verdict.as_ref()?.code, notice)
         })
     }
 
@@ -75,6 +78,14 @@ impl CommandOutcome {
         let answer = CommandReply::new(self.code, self.headline.as_str());
         CommandResult { command_id: self.command_id, answer, query, step }
     }
+}
+
+/// Gives the moment that a message names as the time of day, if that is known.
+pub fn with_time_of_day(message: Message, state: &State) -> Message {
+    message.with_time(|at| match state.wall_clock_at(at) {
+        Some(clock) => format!("at {}", time_of_day::format_time(clock)),
+        None => Message::at_time(at).into(),
+    })
 }
 
 /// An update on a running command.

@@ -26,6 +26,8 @@ pub struct Round {
     pub kind: RecordKind,
     pub cause: CopyCause,
     pub from: Option<PeerId>,
+    /// The provider whose records have expired.
+    pub provider: Option<PeerId>,
     number: Option<u64>,
     /// There is at least one.
     pub copies: Vec<RoundCopy>,
@@ -53,7 +55,7 @@ impl Round {
     fn includes(&self, later: &Self, delay: Duration) -> bool {
         let is_alike = delay <= MAX_SPREAD && (self.from.is_some() || self.copies[0].effect == later.copies[0].effect);
         (self.cause, self.from, self.number, self.kind) == (later.cause, later.from, later.number, later.kind)
-            && self.key == later.key
+            && (&self.key, self.provider) == (&later.key, later.provider)
             && (self.number.is_some() || is_alike)
     }
 }
@@ -140,7 +142,8 @@ impl State {
                 log.retold.nodes.insert(copy.peer, kind);
             }
             let copies = vec![RoundCopy { peer: copy.peer, effect: copy.effect, is_publisher: copy.is_publisher }];
-            log.push_round(Round { key: key.clone(), kind, cause, from, number, copies }, now);
+            let provider = copy.provider.filter(|_| cause == CopyCause::Expiry);
+            log.push_round(Round { key: key.clone(), kind, cause, from, provider, number, copies }, now);
         }
         true
     }

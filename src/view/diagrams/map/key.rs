@@ -14,7 +14,7 @@ use crate::{
     view::{
         Scene,
         diagrams::lookup::{self, status},
-        widgets::{canvas::Canvas, frame::Legend, names, page_writer::Answer, query_status::next_peers},
+        widgets::{canvas::Canvas, frame::Legend, names, page_writer::Answer, query_status::next_peers, text},
     },
 };
 use kadscope_engine::{
@@ -252,6 +252,11 @@ impl<'a> KeyMap<'a> {
         };
         is_needed.then(|| match self.target.peer {
             Some(_) => Answer::new(format!("The network around the peer {}.", self.format_key()), ""),
+            // A quoted number would read as the value.
+            None if self.scene.demo.ids.is_some() => {
+                let label = text::escape_key(&self.scene.state.key_label(&self.target.key), MAX_KEY_WIDTH);
+                copies.answer(&format!("key {label}"), closer_faults)
+            }
             None => copies.answer(&self.format_key(), closer_faults),
         })
     }

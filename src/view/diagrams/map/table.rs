@@ -89,7 +89,8 @@ fn add_entries(scene: &Scene, mut builder: TreeBuilder, buckets: &Buckets, idle:
     let state = scene.state;
     for entry in buckets.iter().flat_map(|bucket| &bucket.entries) {
         let peer = state.peers.get(&entry.peer);
-        let is_connected = peer.is_some_and(|peer| peer.status == PeerStatus::Connected);
+        // This node knows only its own connections, and not those of another table's owner.
+        let is_connected = idle == Mark::InTable && peer.is_some_and(|peer| peer.status == PeerStatus::Connected);
         let fault = builder.fault(&entry.peer).or_else(|| peer.and_then(Mark::for_peer_fault));
         builder.mark(entry.peer, fault.unwrap_or(if is_connected { Mark::Connected } else { idle }));
     }

@@ -9,7 +9,7 @@ use crate::view::{
 use kadscope_engine::{
     dht::{LISTEN_TIMEOUT, Mode, Multiaddr, Timestamp, leads_to_other_machines},
     event::Warning,
-    format::uppercase_first,
+    format::{pluralize, uppercase_first},
 };
 
 /// Explains any detected problem that prevents connections with peers: a firewall, another home network, blocked mDNS,
@@ -63,11 +63,15 @@ pub(super) fn why_empty(scene: &Scene) -> Prose {
         Prose::trusted(&format!("No peers found yet, and {}.", Warning::InWsl))
     } else if state.notices.has_warning(&Warning::MaybeIsolated) {
         Prose::trusted(&format!("No peers found: {}.", Warning::MaybeIsolated))
-    } else if let Some(warning) = state.only_bootstrap_failure() {
+    } else if let Some((warning, other_count)) = state.latest_bootstrap_failure() {
         let mdns = state.mdns_off_reason.map_or_default(|reason| format!(" {reason}."));
         let is_retried = matches!(warning, Warning::PeerNotReached { failure, .. } if failure.was_tried());
         let retry = if is_retried { " kadscope keeps trying." } else { "" };
-        Prose::plain(&format!("{}.{retry}{mdns}", uppercase_first(&warning.to_string())))
+        let others = match other_count {
+            0 => String::new(),
+            count => format!(" {} also failed.", pluralize(count, "other address")),
+        };
+        Prose::plain(&format!("{}.{others}{retry}{mdns}", uppercase_first(&warning.to_string())))
     } else if session.mdns {
         Prose::new("mDNS is searching. To add a peer, type `dial ADDRESS`.")
     } else if let Some(reason) = state.mdns_off_reason {

@@ -70,6 +70,17 @@ impl<'a> PeerRow<'a> {
     }
 }
 
+fn name_style(scene: &Scene, peer: &PeerId, is_recent_sender: bool) -> Style {
+    let theme = scene.theme;
+    if has_request_in_flight(scene, peer) {
+        theme.active.patch(theme.strong)
+    } else if is_recent_sender {
+        theme.strong
+    } else {
+        Style::new()
+    }
+}
+
 /// Draws peers as a table. A wider area gets more columns.
 pub(crate) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene, pane: Pane, rows: Vec<(Row, PeerRow)>) {
     let Scene { state, demo, ui, theme, .. } = *scene;
@@ -112,13 +123,7 @@ pub(crate) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene, pane: Pane, r
             if is_detailed { label.to_line() } else { Line::styled(label.glyph, label.style) }
         })
         .with(id_column.width(name_width).up_to(name_width + 1), |row, _| {
-            let style = if has_request_in_flight(scene, &row.id) {
-                theme.active.patch(theme.strong)
-            } else if recent_senders.contains(&row.id) {
-                theme.strong
-            } else {
-                Style::new()
-            };
+            let style = name_style(scene, &row.id, recent_senders.contains(&row.id));
             Line::styled(if has_one_column { fit_name(scene, &row.id, room) } else { names::id(scene, &row.id) }, style)
         })
         .with(name_column.width(claimed_width).only_if(claimed_width > 0), |row, _| row.peer?.name.clone())

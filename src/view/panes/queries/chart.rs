@@ -42,7 +42,7 @@ use self::{
     room::Needs,
     rows::Painter,
 };
-use super::figure::needs_lookup;
+use super::needs_lookup;
 use crate::{
     script::variables::RecordTarget,
     ui::{ChartStatus, ClickTarget, Script, Spotlight, lists::node_list::SortTarget},
@@ -87,7 +87,7 @@ struct LogChart<'a> {
 /// What the rows may tell.
 enum Story {
     Log(Log),
-    Feature(Feature),
+    Feature(Box<Feature>),
 }
 
 /// How the rows of the chart are divided.
@@ -159,7 +159,7 @@ impl<'a> Chart<'a> {
         match self.0 {
             Subject::Log(chart) => chart.draw(canvas, area),
             Subject::Join(chart) => {
-                canvas.drawn.chart = ChartStatus::Shown { scroll_limit: 0 };
+                canvas.drawn.chart = ChartStatus::Shown { scroll_limit: 0, height: 0 };
                 chart.draw(canvas, area)
             }
         }
@@ -217,7 +217,7 @@ impl<'a> LogChart<'a> {
         // The last row says that there are later ones.
         let story_height = height.saturating_sub(leaves.height(stature) + usize::from(is_scrolled));
         let story = match feature {
-            Some(feature) if !is_scrolled => Story::Feature(feature),
+            Some(feature) if !is_scrolled => Story::Feature(Box::new(feature)),
             _ => Story::Log(Log::new(&narrator, story_height)),
         };
         Parts { headline, stature, story, story_height }
@@ -248,7 +248,7 @@ impl<'a> LogChart<'a> {
             canvas.add_click_target(top, ClickTarget::Lookup(query.id, None));
         }
         canvas.write_lines(top, headline.lines(&omissions));
-        canvas.drawn.chart = ChartStatus::Shown { scroll_limit: window.scroll_limit };
+        canvas.drawn.chart = ChartStatus::Shown { scroll_limit: window.scroll_limit, height: story_height };
         if let Some(query) = state.queries.running().find(|query| !query.is_routine()) {
             animate_if_running(canvas, self.scene, query);
         }
@@ -286,12 +286,15 @@ fn latest_subject<'a>(scene: &Scene<'a>) -> (Option<&'a Query>, Option<SortTarge
     )
 }
 
-/// Returns the user's latest query, if it ran on another node of the demo.
+/// Returns the user's latest query, if it ran on another node of the demo. A join there has no key, and does not count.
 fn latest_query_before_switch<'a>(scene: &Scene<'a>) -> Option<&'a Query> {
     let Scene { state, ui, .. } = *scene;
     if !state.session.is_demo() || ui.selected_query().is_some() {
         return None;
     }
-    let latest = state.log_groups().find(|group| group.query.is_some_and(Query::is_on_behalf_of_user))?;
+    let mut typed = state.log_groups().filter(|group| group.query.is_some_and(Query::is_on_behalf_of_user));
+    let latest = typed.find(|group| {
+        group.node() == state.session.peer || group.query.is_some_and(|query| query.kind != Kind::Bootstrap)
+    })?;
     if latest.node() == state.session.peer { None } else { latest.query }
 }

@@ -27,6 +27,7 @@ use kadscope_engine::{
     event::{NodeIndex, RecordKind},
     format::{count_to_f64, inflect, pluralize},
     state::{
+        Query,
         demo::{DemoNode, DistanceOrder, NodeRole},
         records::holders::{Holding, Subject},
     },
@@ -92,7 +93,7 @@ fn rows(scene: &Scene, key: &Key) -> Vec<NodeRow> {
     let holders = nodes.filter(|index| matches!(holding(*index), Holding::Copy | Holding::OtherValue));
 
     let puts = state.queries.iter().filter(|query| query.kind == Kind::Put && query.key == *key);
-    let recipients = puts.max_by_key(|query| query.id).into_iter().flat_map(|query| query.stored_on());
+    let recipients = puts.max_by_key(|query| query.id).into_iter().flat_map(Query::stored_on);
     let stopped = recipients.filter(|peer| scene.is_stopped(peer)).filter_map(|peer| demo.index_of(&peer));
 
     let attackers = closer_attackers(scene, key, closest.last().copied()).take(state.session.k);

@@ -2,7 +2,7 @@
 
 use ratatui::layout::{Rect, Size};
 
-use super::{chart::Chart, idle, is_browsed, lesson, list_heights::ListHeights, lists, lookup_map, table};
+use super::{chart::Chart, idle, lesson, list_heights::ListHeights, lists, lookup_map, needs_lookup, table};
 use crate::{
     ui::{LookupView, Pane},
     view::{
@@ -92,13 +92,6 @@ impl Figure {
         };
         (legend, Overflow::default())
     }
-}
-
-/// Returns whether the user or a script has asked for another figure than the chart.
-pub(super) fn needs_lookup(scene: &Scene) -> bool {
-    let ui = scene.ui;
-    let has_other_figure = scene.hides.idle_hint && scene.chart_size.is_none();
-    is_browsed(scene) || ui.lookup_view() != LookupView::Diagram || ui.guess().is_some() || has_other_figure
 }
 
 fn listed_query<'a>(scene: &Scene<'a>) -> Option<&'a Query> {

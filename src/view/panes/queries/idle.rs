@@ -17,11 +17,7 @@ use crate::{
         },
     },
 };
-use kadscope_engine::{
-    dht::{Key, LAN_PROTOCOL},
-    event::RecordKind,
-    state::{Peer, demo::LifecycleState},
-};
+use kadscope_engine::{dht::Key, event::RecordKind, format::uppercase_first, state::demo::LifecycleState};
 
 /// The largest demo network that is checked for a full mesh, in which every node knows all the others. Lookups in a
 /// full mesh take only one hop, so the hint suggests a larger network or a smaller k.
@@ -88,8 +84,10 @@ pub(super) fn hint(scene: &Scene) -> Prose {
             .text(", then ")
             .command(&format!("get {key}"))
             .text(".");
-    } else if !has_map(scene) && state.peers.iter().any(is_lan_ipfs_server) {
-        "A peer is only a client here, but serves the LAN DHT of IPFS. To join that, restart with --network ipfs-lan."
+    } else if !has_map(scene)
+        && let Some(reason) = state.peers.iter().find_map(|peer| state.explain_other_dht(peer))
+    {
+        return Prose::plain(&format!("{}.", uppercase_first(&reason)));
     } else if !has_map(scene) {
         "Queries need a peer in the routing table."
     } else if is_full_mesh(scene) {
@@ -123,8 +121,4 @@ fn is_full_mesh(scene: &Scene) -> bool {
     (2..=MAX_FULL_MESH_SIZE).contains(&state.session.nodes)
         && state.session.k > SMALL_K
         && demo.running_nodes().all(|(_, node)| node.table_size >= others)
-}
-
-fn is_lan_ipfs_server(peer: &Peer) -> bool {
-    peer.is_server == Some(false) && peer.kademlia_protocol() == Some(LAN_PROTOCOL)
 }

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::{SourceFile, assert_no_violations, is_identifier_char, leading_identifier, read_sources};
 
 /// The layers of `src/view`, lowest first. A layer may use only those before it.
-const VIEW_LAYERS: [&str; 8] = ["theme", "scene", "widgets", "diagrams", "panes", "pages", "chrome", "export"];
+const VIEW_LAYERS: [&str; 9] = ["theme", "scene", "widgets", "diagrams", "panes", "pages", "chrome", "plan", "export"];
 
 /// A path from the root of a crate.
 type ItemPath = Vec<String>;

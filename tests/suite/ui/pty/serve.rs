@@ -4,6 +4,7 @@ mod attach;
 pub(super) mod attached_scripts;
 mod certificates;
 mod missed_update;
+mod operators;
 pub(super) mod server;
 mod service;
 mod several;

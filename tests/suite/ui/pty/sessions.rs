@@ -4,5 +4,7 @@ mod classic;
 mod command_results;
 mod files;
 mod ids;
+mod place;
 mod replay;
+mod wording;
 mod writes;

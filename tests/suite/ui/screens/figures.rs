@@ -18,7 +18,7 @@ fn scene_and_window_decide_the_figure() {
     let demo = || after_get(demo_network_with_k(200, 4));
     let mut of_2000 = demo_network_with_k(200, 4);
     of_2000.grow_demo_network(2_000);
-    let rows: [(&str, World, [Figure; SIZES.len()]); _] = [
+    let rows: Vec<(&str, World, [Figure; SIZES.len()])> = vec![
         ("a demo before its first query", demo_network_with_k(200, 4), [Absent, Idle, Idle, Idle, Idle]),
         ("a demo", demo(), [Absent, Lookup, Chart, Chart, Chart]),
         ("a demo of 2,000", after_get(of_2000), [Absent, Lookup, Lookup, Chart, Chart]),
@@ -45,6 +45,7 @@ fn scene_and_window_decide_the_figure() {
 
     let theme = Theme::color();
     let choose = |world: &World| SIZES.map(|size| choose_figure(&world.scene(&theme), size.into()));
-    let found = rows.each_ref().map(|(name, world, _)| (*name, choose(world)));
-    assert_eq!(found, rows.each_ref().map(|(name, _, figures)| (*name, *figures)));
+    let found: Vec<_> = rows.iter().map(|(name, world, _)| (*name, choose(world))).collect();
+    let expected: Vec<_> = rows.iter().map(|(name, _, figures)| (*name, *figures)).collect();
+    assert_eq!(found, expected);
 }

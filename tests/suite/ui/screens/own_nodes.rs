@@ -2,21 +2,18 @@
 
 use std::time::SystemTime;
 
-use kadscope_engine::state::{
-    diagnosis::own_nodes::ProblemKind,
-    own::{OwnNode, OwnNodes, Run, RunHistory},
-};
+use kadscope_engine::state::own::{OwnNode, OwnNodes, Run, RunHistory, problems::ProblemKind};
 
 use super::{panes::lan, *};
 
 const WALL: SystemTime = SystemTime::UNIX_EPOCH;
-const NOW: f64 = 90.0;
+const NOW: f64 = 190.0;
 
 /// Returns the problems of two nodes, of which the second is called `id(9)` by the first.
 fn problems(first: &World, second: &World) -> Vec<(String, ProblemKind)> {
     let describe = |name: &str, peer: PeerId, world: &World| {
         let mut history = RunHistory::default();
-        history.runs.push(Run { started: WALL, peer, has_ended_as_script: false });
+        history.runs.push(Run { started: WALL, peer, has_quit: false });
         OwnNode {
             name: name.to_owned(),
             peer,
@@ -37,11 +34,11 @@ fn connect(world: &mut World, seconds: f64, number: u16, direction: Direction) {
     world.apply(seconds, NodeEvent::Connected { peer: id(number), direction, address: Multiaddr::empty() });
 }
 
-/// Returns a node of six that has lost three peers at second 50.
+/// Returns a node of six that has lost three peers at second 150.
 fn after_three_losses() -> World {
     let mut world = lan(1..=6);
     for number in 1..=3 {
-        world.crash(50.0, id(number));
+        world.crash(150.0, id(number));
     }
     world
 }
@@ -57,18 +54,18 @@ fn witness(seconds: f64, direction: Direction) -> World {
 #[test]
 fn node_is_cut_off_until_it_regains_a_peer() {
     let mut node = after_three_losses();
-    let witness = witness(60.0, Direction::Out);
+    let witness = witness(160.0, Direction::Out);
     let cut_off = ProblemKind::CutOff { missed: 3, duration: Duration::from_secs(40) };
     assert_eq!(problems(&node, &witness), [("first".to_owned(), cut_off)]);
 
-    connect(&mut node, 80.0, 1, Direction::Out);
+    connect(&mut node, 180.0, 1, Direction::Out);
     assert_eq!(problems(&node, &witness), []);
 }
 
 #[test]
 fn dead_peers_and_callers_behind_a_firewall_are_no_problem() {
-    assert_eq!(problems(&after_three_losses(), &witness(40.0, Direction::Out)), []);
-    assert_eq!(problems(&after_three_losses(), &witness(60.0, Direction::In)), []);
+    assert_eq!(problems(&after_three_losses(), &witness(140.0, Direction::Out)), []);
+    assert_eq!(problems(&after_three_losses(), &witness(160.0, Direction::In)), []);
 }
 
 #[test]
@@ -78,7 +75,7 @@ fn source_is_silent_after_30_seconds_without_a_response() {
         node.crash(seconds, id(9));
         problems(&node, &World::real(false))
     };
-    assert_eq!(silent(61.0), []);
+    assert_eq!(silent(161.0), []);
     let silence = ProblemKind::Silent { asker: "first".to_owned(), duration: Duration::from_secs(30) };
-    assert_eq!(silent(60.0), [("second".to_owned(), silence)]);
+    assert_eq!(silent(160.0), [("second".to_owned(), silence)]);
 }

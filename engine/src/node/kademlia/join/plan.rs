@@ -7,7 +7,7 @@
 //! has fewer than k others. So it meets each of them, as section 2.4 of the paper demands for unbalanced trees.
 
 use std::{
-    collections::{BTreeMap, HashMap},
+    collections::{BTreeMap, HashMap, hash_map::Entry},
     mem,
     time::{Duration, Instant},
 };
@@ -95,8 +95,8 @@ impl JoinPlan {
     /// Handles a request of the running lookup.
     pub(super) fn on_request(&mut self, peer: PeerId, phase: &Phase, now: Instant) {
         if matches!(phase, Phase::Dialing | Phase::Asked { .. }) {
-            if !self.open.contains_key(&peer) {
-                self.open.insert(peer, now);
+            if let Entry::Vacant(entry) = self.open.entry(peer) {
+                entry.insert(now);
                 *self.request_counts.entry(peer).or_default() += 1;
             }
         } else if self.open.remove(&peer).is_some() {

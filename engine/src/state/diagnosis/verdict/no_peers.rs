@@ -146,6 +146,25 @@ impl State {
         failures.all(|(other, _)| other == address).then_some(warning)
     }
 
+    /// Returns the latest warning about an unreachable bootstrap address, and the number of others that have failed.
+    pub fn latest_bootstrap_failure(&self) -> Option<(&Warning, usize)> {
+        let (_, warning) = bootstrap_failures(self).next()?;
+        let addresses: BTreeSet<&Multiaddr> = bootstrap_failures(self).map(|(address, _)| address).collect();
+        Some((warning, addresses.len() - 1))
+    }
+
+    /// Names both protocols if a peer serves another DHT, while this node has found nobody in its own.
+    pub fn explain_other_dht(&self, peer: &Peer) -> Option<String> {
+        let is_alone = self.buckets.entry_count() == 0 && self.session.program.is_none();
+        let other = peer.kademlia_protocol().filter(|_| is_alone && peer.is_server == Some(false))?;
+        Some(format!(
+            "a peer serves {}, but this node uses {}. To join that DHT, restart with {}",
+            sanitize_message(other),
+            sanitize_message(&self.session.protocol),
+            options_to_join(other)
+        ))
+    }
+
     /// Returns the shell command for a peer that mDNS would find, and that could join this node.
     pub fn second_node_command(&self) -> Option<String> {
         let is_loopback = |address| AddressScope::from_address(address) == Some(AddressScope::Machine);

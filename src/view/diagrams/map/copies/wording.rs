@@ -266,9 +266,9 @@ impl Copies<'_> {
         let subject = match self.target.kind {
             RecordKind::Value if self.scene.demo.is_update_lost(&self.target.key) => format!("An old value of {name}"),
             RecordKind::Value if self.evidence == Evidence::Complete && self.other_value_count() > 0 => {
-                format!("The latest {name}")
+                format!("The latest value of {name}")
             }
-            RecordKind::Value => name.to_owned(),
+            RecordKind::Value => uppercase_first(name),
             RecordKind::Provider => format!("A provider record of {name}"),
         };
         let other_count = self.holders().count() - usize::from(self.has_own_copy());

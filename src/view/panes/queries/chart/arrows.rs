@@ -178,11 +178,6 @@ impl Arrow {
     }
 }
 
-/// Returns whether a peer was asked. A lookup may end while it is still dialing one, which matters only if that was slow.
-pub(super) fn is_asked(request: &RequestReport) -> bool {
-    !request.is_cut_off || request.is_sent || request.is_slow
-}
-
 /// Adds a holder's referrals to its wordings. If both do not fit, a link of the chain keeps the referral, because the
 /// arrow's end still shows that it has the record.
 fn with_referrals(referrals: &Referrals, request: &RequestReport, (outcome, wordings): Description) -> Description {

@@ -109,7 +109,7 @@ fn take_alike<'g>(singles: &mut Vec<&'g Arrow>, limit: usize) -> Vec<Vec<&'g Arr
 }
 
 /// Puts a gap between the stages of a query.
-pub(super) fn spaced(rows: Vec<Row<'_>>) -> Vec<Row<'_>> {
+pub(super) fn spaced<'g>(rows: &[Row<'g>]) -> Vec<Row<'g>> {
     let stages: Vec<&[Row]> =
         rows.chunk_by(|row, next| row.arrows().is_empty() || row.stage() == next.stage()).collect();
     stages.join(&Row::Gap)

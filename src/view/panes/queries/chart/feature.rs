@@ -75,7 +75,7 @@ impl Feature {
 
         let mut arrows = block::arrows(&self.main, Importance::Unneeded, height - below.len());
         let mut spare = height - below.len() - arrows.len();
-        let mut spaced = if self.main.has_hops { block::spaced(arrows.clone()) } else { arrows.clone() };
+        let mut spaced = if self.main.has_hops { block::spaced(&arrows) } else { arrows.clone() };
         spaced.extend((!below.is_empty()).then_some(Row::Blank));
         let gaps = spaced.len() - arrows.len();
         if gaps + 1 + self.earlier.len().min(TITLES_BEFORE_GAPS) <= spare {

@@ -52,7 +52,7 @@ pub(super) struct Log {
 impl Log {
     pub(super) fn new(narrator: &Narrator, height: usize) -> Self {
         let scroll = narrator.scene.ui.chart_scroll();
-        let mut needed = height + scroll.map_or(0, |scroll| scroll.rows) + 2;
+        let mut needed = height + scroll.map_or(0, |scroll| scroll.rows_below(height)) + 2;
         let mut has_next_step = scroll.is_none();
         let mut has_rounds = false;
         let mut log = Self { later: Vec::new(), groups: Vec::new() };
@@ -83,7 +83,7 @@ impl Log {
 
     pub(super) fn window(&self, narrator: &Narrator, height: usize) -> Window<'_> {
         match narrator.scene.ui.chart_scroll() {
-            Some(scroll) => scrolled(&self.groups, height, scroll.rows),
+            Some(scroll) => scrolled(&self.groups, height, scroll.rows_below(height)),
             None => present(&self.groups, height, narrator.leaves.has_piles()),
         }
     }
@@ -101,7 +101,7 @@ fn rows_of(group: &Group, form: Form) -> Vec<Row<'_>> {
         Form::Full | Form::Spaced => Importance::Unneeded,
     };
     let rows = block::with_title(group, least, usize::MAX);
-    if form == Form::Spaced && group.has_hops { block::spaced(rows) } else { rows }
+    if form == Form::Spaced && group.has_hops { block::spaced(&rows) } else { rows }
 }
 
 /// Returns the newest rows. With piles, scrolling always has more to show, because queries are only titles.

@@ -4,10 +4,7 @@ use std::{cmp::Reverse, collections::BTreeSet};
 
 use ratatui::{style::Style, text::Span};
 
-use super::{
-    arrows::{Arrow, is_asked},
-    referrals::Referrals,
-};
+use super::{arrows::Arrow, referrals::Referrals, referrals::is_asked};
 use crate::{
     ui::{ClickTarget, Pane, Row},
     view::{

@@ -9,7 +9,7 @@ use ratatui::{
     text::{Line, Span},
 };
 
-use super::{arrows::is_asked, feature::Omissions, groups::question};
+use super::{feature::Omissions, groups::question, referrals::is_asked};
 use crate::view::{
     Scene,
     diagrams::{
@@ -70,13 +70,12 @@ impl<'a> Headline<'a> {
     ) -> Self {
         let mut headline =
             Self { scene, leaves, width, query: None, lead: Vec::new(), holders: Vec::new(), remarks: Vec::new() };
-        match query.and_then(|query| Some((query, narrate(scene, query, leaves)?))) {
-            Some((query, narration)) => headline.tell_query(query, narration, least_height),
-            None => {
-                // Where no command can be typed, the hint would say "No queries yet" above requests.
-                let has_hint = query.is_none() && !scene.knows_all_nodes() && scene.suggests_commands();
-                headline.tell_tree(has_hint, least_height);
-            }
+        if let Some((query, narration)) = query.and_then(|query| Some((query, narrate(scene, query, leaves)?))) {
+            headline.tell_query(query, narration, least_height);
+        } else {
+            // Where no command can be typed, the hint would say "No queries yet" above requests.
+            let has_hint = query.is_none() && !scene.knows_all_nodes() && scene.suggests_commands();
+            headline.tell_tree(has_hint, least_height);
         }
         let missing = least_height.saturating_sub(headline.height());
         headline.remarks.extend(vec![Line::default(); missing]);

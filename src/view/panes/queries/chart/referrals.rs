@@ -1,6 +1,5 @@
 //! Whom a query has asked because of whose response, and the one chain of referrals that led to its result.
 
-use super::arrows::is_asked;
 use crate::view::{Scene, diagrams::map::fit_name, widgets::query_status::next_peers};
 use kadscope_engine::{
     dht::{Kind, PeerId},
@@ -85,4 +84,9 @@ fn find_chain(scene: &Scene, query: &Query, requests: &[RequestReport]) -> Vec<P
     }
     chain.reverse();
     chain
+}
+
+/// Returns whether a peer was asked. A lookup may end while it is still dialing one, which matters only if that was slow.
+pub(super) fn is_asked(request: &RequestReport) -> bool {
+    !request.is_cut_off || request.is_sent || request.is_slow
 }

@@ -117,6 +117,13 @@ impl Narrator<'_> {
                 (about(&[&format!("began to lie about {own_copy}")]), "□", theme.active, None)
             }
             CopyCause::Role => (about(&[&format!("stopped lying about {own_copy}")]), "■", theme.mark, None),
+            CopyCause::Expiry if let Some(provider) = round.provider => {
+                let is_you = provider == self.scene.state.session.peer;
+                let owner = if is_you { "your".to_owned() } else { format!("{}'s", self.leaves.name(&provider)) };
+                let titles = about(&[""]).into_iter();
+                let titles = titles.map(|place| format!("{owner} provider record expired on {}", place.trim_end()));
+                (titles.chain([format!("{owner} record expired")]).collect(), "□", theme.active, None)
+            }
             CopyCause::Expiry if is_only_you => (vec![format!("{own_copy} expired")], "□", theme.active, None),
             CopyCause::Expiry if count == 1 => (vec![format!("{name}'s {noun} expired")], "□", theme.active, None),
             CopyCause::Expiry => {

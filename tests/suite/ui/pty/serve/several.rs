@@ -1,6 +1,8 @@
 //! One viewer for several nodes.
 
-use std::fs;
+use std::{fs, time::SystemTime};
+
+use kadscope_engine::{recording::Player, replay::ReplayModel};
 
 use super::server::Server;
 use crate::{
@@ -35,7 +37,7 @@ fn open(subcommand: &str, paths: &[String]) -> Terminal {
 fn wait_for_both_queries(viewer: &Terminal) {
     viewer.wait_for("worker: get color → “blue”");
     viewer.wait_for_screen("each request once", |screen| {
-        screen.contains("✓ api: put color = blue") && screen.matches("PUT_VALUE").count() == 2
+        screen.contains("✓ api: put color = blue") && screen.matches(" stored it").count() == 2
     });
 }
 
@@ -61,7 +63,7 @@ fn put_on_one_node_and_get_on_another_are_in_one_chart_live_and_replayed() {
     viewer.run("network", "Your nodes · 4 of 4 up");
     viewer.wait_for("copy of “color”");
     viewer.type_keys("/put\r");
-    viewer.wait_until_hidden("get color  ");
+    viewer.wait_until_hidden("✓ get color  ");
     viewer.type_keys(&format!("{}\r", key::DOWN));
     viewer.wait_for("╭ Query ");
     viewer.wait_for("api> ");
@@ -92,9 +94,9 @@ fn crashes_are_counted_but_an_orderly_restart_is_not() {
     for (index, is_crash) in [false, true, true].into_iter().enumerate() {
         viewer.wait_for_screen("both to reach each other", |screen| screen.matches(" 1 of 1").count() == 2);
         if is_crash {
-            servers[0].crash()
+            servers[0].crash();
         } else {
-            servers[0].stop()
+            servers[0].stop();
         }
         viewer.wait_for("1 of 2 up");
         servers[0].restart(&arguments);
@@ -107,6 +109,34 @@ fn crashes_are_counted_but_an_orderly_restart_is_not() {
     }
     viewer.assert_shows("1 problem: F6");
     viewer.terminate();
+}
+
+/// A node that says no goodbye, such as a client or one with a fixed port, still quits in order.
+#[test]
+fn restart_without_a_goodbye_is_no_problem_and_keeps_the_time_of_day() {
+    let servers = start_nodes(&["api"]);
+    let address = servers[0].address();
+    let arguments = ["--mode", "client", "--name", "worker", "--peer", &address, "--record", "events"];
+    let mut worker = Server::start(&arguments);
+    let mut viewer = open("attach", &[servers[0].socket(), worker.socket()]);
+    viewer.wait_for("api> ");
+    viewer.run("network", "2 of 2 up");
+
+    worker.stop();
+    viewer.wait_for("1 of 2 up");
+    worker.restart(&arguments);
+    viewer.wait_for("2 of 2 up");
+    viewer.assert_hides("problem");
+    viewer.terminate();
+
+    let restarted_by = SystemTime::now();
+    worker.send("put color blue\n");
+    worker.wait_for_text("events", "query_finished");
+    worker.stop();
+    let mut player = Player::open(worker.path("events").as_ref(), ReplayModel::default()).expect("it is a recording");
+    player.seek_to_end();
+    let end = player.state().state().and_then(|state| state.wall_clock_at(player.position().time));
+    assert!(end.is_some_and(|end| (restarted_by..=SystemTime::now()).contains(&end)), "{end:?}");
 }
 
 #[test]

@@ -210,7 +210,7 @@ fn old_value_in_demo_is_not_counted_as_copy() {
     }
 
     let screen = world.screen(120, 36);
-    assert_shows(&screen, "The latest “greeting” is on only 3 of its 4 closest nodes");
+    assert_shows(&screen, "The latest value of “greeting” is on only 3 of its 4 closest nodes");
     assert_shows(&screen, "1 node has a different value.");
     assert_eq!(world.draw(120, 36, &Theme::color()).leaf_mark(&closest[3].to_string()), "≠");
 

@@ -8,8 +8,9 @@ use crate::view::{
     Scene,
     diagrams::map::{BucketTree, fit_name},
     panes::queries::chart::{
-        arrows::{Arrow, Importance, Outcome, is_asked},
+        arrows::{Arrow, Importance, Outcome},
         referrals::Referrals,
+        referrals::is_asked,
         shaft::{self, Piece, Response, Shaft},
     },
     widgets::line,

@@ -50,13 +50,13 @@ fn play(kind: Kind, fates: &[Fate], waited: f64) -> World {
     let own_key = Key::new(id(0).to_bytes());
     let key = if kind == Kind::Bootstrap { own_key } else { Key::new("color") };
     let known = (1..).map(id).take(fates.len() + 1).collect();
-    let wanted = NonZeroUsize::new(20).filter(|_| kind == Kind::Bootstrap);
+    let goal = NonZeroUsize::new(20).filter(|_| kind == Kind::Bootstrap);
     store_own_value(&mut world, 60.0);
     world.apply(60.0, Event::Command { command_id: CommandId(1), line: kind.word().to_owned() });
     let cause = Cause::Command(1);
     world.apply(
         60.0,
-        NodeEvent::QueryStarted { query: QUERY_ID, kind, key: key.clone(), cause, known: Some(known), wanted },
+        NodeEvent::QueryStarted { query: QUERY_ID, kind, key: key.clone(), cause, known: Some(known), wanted: goal },
     );
     world.report_query(1, key.clone());
 

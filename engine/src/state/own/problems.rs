@@ -2,13 +2,11 @@
 
 use std::{fmt, time::Duration};
 
+use super::{OwnNode, OwnNodes};
 use crate::{
     dht::{Direction, Mode, PeerId},
     format::{format_long_duration, format_peer_count},
-    state::{
-        Peer, State,
-        own::{OwnNode, OwnNodes},
-    },
+    state::{Peer, State},
 };
 
 /// A node is cut off if it has missed this many peers that another reaches.
@@ -83,7 +81,7 @@ pub struct Reach {
 }
 
 impl Reach {
-    pub(in crate::state) fn new(own: &OwnNodes, node: &OwnNode) -> Self {
+    pub(super) fn new(own: &OwnNodes, node: &OwnNode) -> Self {
         let mut reach = Self::default();
         let Some(state) = node.live_state() else { return reach };
         let servers =
@@ -132,7 +130,7 @@ fn has_been_up_for(own: &OwnNodes, node: &OwnNode, duration: Duration) -> bool {
     node.is_up && node.history.runs.last().is_some_and(|run| own.age_of(run.started) >= duration)
 }
 
-pub(in crate::state) fn find_problems(own: &OwnNodes) -> Vec<Problem> {
+pub(super) fn find_problems(own: &OwnNodes) -> Vec<Problem> {
     let mut problems = Vec::new();
     for (node, reach) in own.nodes.iter().zip(&own.reaches) {
         let cut_off = ProblemKind::CutOff { missed: reach.missed, duration: reach.missed_for };
@@ -155,14 +153,15 @@ fn find_silence(own: &OwnNodes, node: &OwnNode) -> Option<ProblemKind> {
     })
 }
 
-/// A run has quit in order if it has ended as a script does, or if another of the nodes has heard its goodbye.
+/// A run has quit in order if its own events show that, or if another of the nodes has heard its goodbye.
 fn find_restarts(own: &OwnNodes, node: &OwnNode) -> Option<ProblemKind> {
     let mut ages = Vec::new();
     for [run, next] in node.history.runs.array_windows() {
-        let span = own.age_of(next.started)..=own.age_of(run.started);
+        // A goodbye at the very start of a run is that of the run before it.
+        let span = own.age_of(next.started)..=own.age_of(run.started).saturating_sub(Duration::from_secs(1));
         let has_said_goodbye =
             own.nodes.iter().any(|other| other.goodbye_ages(run.peer).any(|age| span.contains(&age)));
-        if !run.has_ended_as_script && !has_said_goodbye && *span.start() <= RESTART_MEMORY {
+        if !run.has_quit && !has_said_goodbye && *span.start() <= RESTART_MEMORY {
             ages.push(*span.start());
         }
     }
