@@ -37,7 +37,9 @@ use crate::{
 };
 pub use complete::complete;
 pub use config::ConfigLocation;
-use kadscope_engine::{files::expand_tilde, format::escape_unsafe_chars, remote::AttachTarget};
+use kadscope_engine::{
+    command::command_for_line, files::expand_tilde, format::escape_unsafe_chars, remote::AttachTarget,
+};
 pub use plan::Plan;
 
 use config::{ConfigFile, SectionName};
@@ -514,6 +516,11 @@ impl Arguments {
             Subcommands::Attach(attach) if attach.place.is_some() && !attach.command.is_empty() => "-- COMMAND",
             Subcommands::Attach(attach) if !attach.more.is_empty() && attach.lines => "--lines",
             Subcommands::Attach(attach) if !attach.more.is_empty() && !attach.run.is_empty() => "-c",
+            Subcommands::Attach(attach) => {
+                let word = attach.more.first().filter(|path| !path.exists())?.to_str()?;
+                return command_for_line(word)
+                    .map(|_| format!("to run a command, pass it with -c, as in -c \"{word} …\""));
+            }
             _ => return None,
         };
         Some(format!("`{option}` takes only one source; run it once for each"))

@@ -44,6 +44,7 @@ use crate::{
 };
 use connection::Connection;
 pub use connection::Forwarder;
+pub(crate) use copier::Opening;
 use copier::SpoolCopier;
 use feed::Feed;
 pub use instances::other_instances;
@@ -224,8 +225,12 @@ impl RemoteNode {
         }
     }
 
-    /// Starts to save all past and future events to a file, and returns the result of the `record` command.
-    pub(crate) fn start_recording(&self, path: &Path) -> Result<String, String> {
+    /// Starts to save past and future events to a file, beginning as `open` says, and returns the result of the `record` command.
+    pub(crate) fn start_recording(
+        &self,
+        path: &Path,
+        open: impl FnOnce(Arc<File>) -> Opening + Send + 'static,
+    ) -> Result<String, String> {
         let mut recording = self.0.recording.lock();
         if let Some(copier) = &*recording
             && copier.is_running()
@@ -234,8 +239,8 @@ impl RemoteNode {
         }
 
         let remote = self.clone();
-        let copier =
-            SpoolCopier::start(path, move || remote.spool_file()).map_err(|error| write_error_message(path, &error))?;
+        let copier = SpoolCopier::start(path, move || remote.spool_file(), open)
+            .map_err(|error| write_error_message(path, &error))?;
         *recording = Some(copier);
         Ok(format!("recording to {}", path.display()))
     }

@@ -4,6 +4,7 @@
 //! `sources`, `model` applies their events, and `controls` takes the user's commands.
 
 mod controls;
+mod excerpt;
 mod model;
 mod playback;
 mod several;

@@ -18,7 +18,7 @@ mod hub;
 mod mirror;
 mod observed;
 mod signals;
-mod snapshot;
+pub(crate) mod snapshot;
 mod ticket;
 pub mod value_files;
 

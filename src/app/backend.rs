@@ -33,11 +33,10 @@ impl Backend {
         }
     }
 
-    pub(super) fn remote(&self) -> Option<&RemoteNode> {
-        match self {
-            Self::Live(_) => None,
-            Self::Replay(controls) => controls.remote(),
-        }
+    /// Returns the result of a viewer's recording that has stopped by itself.
+    pub(super) fn take_finished_recording(&self) -> Option<Result<String, String>> {
+        let Self::Replay(controls) = self else { return None };
+        controls.remotes().find_map(RemoteNode::take_finished_recording)
     }
 
     pub(super) fn is_recording(&self) -> bool {

@@ -32,7 +32,6 @@ use kadscope_engine::{
     event::{self, Caption, CommandReply},
     export::{self, Renderers},
     node::delaying_interval,
-    remote::RemoteNode,
     replay::PlaybackState,
     session::{CommandTicket, ObservedState, value_files},
     state::DemoNetwork,
@@ -238,7 +237,7 @@ impl<S: Screen> App<'_, S> {
 
     fn refresh_status_message(&mut self) {
         // This error replaces the current message, which may say that the recording has started.
-        if let Some(error) = self.backend.remote().and_then(RemoteNode::take_finished_recording) {
+        if let Some(error) = self.backend.take_finished_recording() {
             self.show_status(error.into());
         }
 

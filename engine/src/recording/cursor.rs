@@ -141,6 +141,11 @@ impl<S: Replayable, R: Iterator<Item = PositionedItem>> Cursor<S, R> {
 }
 
 impl<S: Replayable> Cursor<S> {
+    /// Returns where the line of the next event begins, or else the end of what has been read.
+    pub(super) fn applied_bytes(&self) -> u64 {
+        self.current.next_line.map_or_else(|| self.byte_offset(), |position| position.byte_offset)
+    }
+
     /// Returns how many bytes of the file have been read.
     pub(super) fn byte_offset(&self) -> u64 {
         self.reader.byte_offset()

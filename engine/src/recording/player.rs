@@ -254,6 +254,11 @@ impl<S: Replayable> Player<S> {
         PlayerPosition { events: self.events_applied(), time: self.cursor.current.time }
     }
 
+    /// Returns the length of the part of the file that has been applied.
+    pub(crate) fn applied_bytes(&self) -> u64 {
+        self.cursor.applied_bytes()
+    }
+
     /// Returns the time of the next event, or `None` at the end of the recording.
     pub fn next_event_time(&self) -> Option<Timestamp> {
         self.cursor.next_event_time()

@@ -33,7 +33,7 @@ const MAX_REORDERING_MICROS: u64 = 1_000_000;
 /// A position at the start of a line, from which reading can resume.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 pub(super) struct ReaderPosition {
-    byte_offset: u64,
+    pub(super) byte_offset: u64,
     lines_read: u64,
     /// The latest timestamp before this position.
     latest_micros: u64,

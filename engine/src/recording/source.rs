@@ -344,7 +344,7 @@ impl OffsetReader {
         Self::with_offset(file, 0)
     }
 
-    pub(super) fn with_offset(file: Arc<File>, offset: u64) -> Self {
+    pub(crate) fn with_offset(file: Arc<File>, offset: u64) -> Self {
         Self { file, offset }
     }
 }

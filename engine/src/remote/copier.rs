@@ -34,6 +34,13 @@ pub(super) struct SpoolCopier {
     thread: JoinHandle<io::Result<u64>>,
 }
 
+/// What a recording begins with, in place of the first bytes of the spool file.
+#[derive(Default)]
+pub(crate) struct Opening {
+    pub(crate) lines: Vec<u8>,
+    pub(crate) replaced_bytes: u64,
+}
+
 /// The state that the handle shares with its thread.
 #[derive(Default)]
 struct CopyControl {
@@ -43,14 +50,18 @@ struct CopyControl {
 
 impl SpoolCopier {
     /// Starts to append the spooled events to the file at `path`. `current_spool` returns the spool file in use.
-    pub(super) fn start(path: &Path, current_spool: impl Fn() -> Arc<File> + Send + 'static) -> io::Result<Self> {
+    pub(super) fn start(
+        path: &Path,
+        current_spool: impl Fn() -> Arc<File> + Send + 'static,
+        open: impl FnOnce(Arc<File>) -> Opening + Send + 'static,
+    ) -> io::Result<Self> {
         let AppendTarget { writer, damaged_bytes, .. } = open_for_append(path)?;
         let control = Arc::new(CopyControl::default());
 
         let thread = thread::Builder::new().name("copying".to_owned()).spawn({
             let path = path.to_owned();
             let control = Arc::clone(&control);
-            move || copy_until_stopped(&current_spool, &path, writer, &control)
+            move || copy_until_stopped(&current_spool, open, &path, writer, &control)
         })?;
         Ok(Self { path: path.to_owned(), damaged_bytes, control, thread })
     }
@@ -86,14 +97,17 @@ impl SpoolCopier {
 /// Copies until a stop is requested and nothing is left. Returns the number of lines copied.
 fn copy_until_stopped(
     current_spool: &dyn Fn() -> Arc<File>,
+    open: impl FnOnce(Arc<File>) -> Opening,
     path: &Path,
     mut output: TimeoutWriter,
     control: &CopyControl,
 ) -> io::Result<u64> {
     let mut spool = current_spool();
-    let mut reader = OffsetReader::new(Arc::clone(&spool));
+    let opening = open(Arc::clone(&spool));
+    output.write_all(&opening.lines)?;
+    let mut reader = OffsetReader::with_offset(Arc::clone(&spool), opening.replaced_bytes);
     let mut buffer = vec![0; COPY_BUFFER_BYTES];
-    let mut line_count = 0;
+    let mut line_count = count_newlines(&opening.lines);
 
     loop {
         // Checking these before the read ensures that no event written in between is missed.
@@ -145,7 +159,8 @@ mod tests {
         fs::write(&output_path, format!("{LINE}{}", &LINE[..9])).expect("the damaged recording is written");
 
         let spool = Arc::new(File::open(spool_path).expect("the spool file opens"));
-        let copier = SpoolCopier::start(&output_path, move || Arc::clone(&spool)).expect("the copier starts");
+        let copier = SpoolCopier::start(&output_path, move || Arc::clone(&spool), |_| Opening::default())
+            .expect("the copier starts");
 
         let output = output_path.display();
         let expected = format!("recorded 1 line to {output}; 9 damaged bytes were moved to {output}.damaged");

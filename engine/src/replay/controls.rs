@@ -7,7 +7,7 @@ use std::sync::{
 
 use tokio::sync::mpsc;
 
-use super::PlayerCommand;
+use super::{PlayerCommand, excerpt::opening_at};
 use crate::{
     command::{Command, SessionCommand},
     dht::Timestamp,
@@ -76,9 +76,9 @@ impl ReplayControls {
         self.selection.remotes.iter().filter_map(OnceLock::get)
     }
 
-    /// Returns whether the events of the remote node are being saved to a file.
+    /// Returns whether the events of a remote node are being saved to a file.
     pub fn is_recording(&self) -> bool {
-        self.remote().is_some_and(RemoteNode::is_recording)
+        self.remotes().any(RemoteNode::is_recording)
     }
 
     /// Sends a command to the remote node, and jumps to the present so that the user sees its result.
@@ -96,10 +96,12 @@ impl ReplayControls {
 
     /// Runs a command that writes a file, and returns its result.
     pub fn run_file_command(&self, command: &SessionCommand, renderers: Renderers<'_>) -> CommandReply {
-        let result = match (command, self.remote()) {
+        // A recording goes on when the user switches to another node.
+        let recorded = self.remotes().find(|remote| remote.is_recording());
+        let result = match (command, recorded.or(self.remote())) {
             (SessionCommand::Record { file: Some(file), last }, Some(remote)) => {
-                let extent = if last.is_some() { ", from the first event that this viewer has" } else { "" };
-                remote.start_recording(file).map(|message| message + extent)
+                let start = last.map(|period| self.clock.get().before(period));
+                remote.start_recording(file, move |spool| start.map_or_default(|time| opening_at(spool, time)))
             }
             (SessionCommand::Record { file: None, .. }, Some(remote)) => remote.stop_recording(),
             (SessionCommand::Export { file, last: None }, _) => renderers.save_document(file, None),

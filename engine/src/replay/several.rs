@@ -1,6 +1,7 @@
 //! Opens several sources, and refuses those that do not belong together.
 
 use std::{
+    cmp::Reverse,
     collections::HashSet,
     path::{Path, PathBuf},
     sync::mpsc::{self, Sender},
@@ -63,23 +64,18 @@ pub fn open_several(mut paths: Vec<PathBuf>, is_live: bool) -> Result<ReplaySess
             .unwrap_or((PathBuf::new(), OpenError::NotFound)));
     }
 
-    let mut slots: Vec<Slot> = paths.into_iter().map(|path| Slot { path, source: None, fault: None }).collect();
+    let mut slots: Vec<Slot> = (0..).zip(paths).map(|(number, path)| Slot::new(number, path)).collect();
     for (index, result) in results.into_iter().enumerate().filter_map(|(index, result)| Some((index, result?))) {
         if let Some(cause) = result.as_ref().ok().and_then(|source| find_mismatch(&slots, source)) {
             return Err((slots.swap_remove(index).path, OpenError::Unrelated(cause)));
         }
         let fault = result.as_ref().err().filter(|error| !(is_live && error.is_not_running())).map(ToString::to_string);
-        slots[index] = Slot { source: result.ok(), fault, path: slots[index].path.clone() };
+        slots[index].fill(result.ok(), fault);
     }
     if !is_live {
         check_overlap(&slots)?;
     }
-    if slots.iter().all(|slot| slot.source.is_some()) || !is_live {
-        let mut runs = HashSet::new();
-        slots.retain(|slot| {
-            slot.source.as_ref().and_then(state_of).is_none_or(|state| runs.insert(identify_run(state)))
-        });
-    }
+    drop_twins(&mut slots);
 
     let origin = slots.iter().filter_map(|slot| span_of(slot.source.as_ref()?)).map(|(start, _)| start).min();
     let path = slots[0].path.clone();
@@ -88,6 +84,17 @@ pub fn open_several(mut paths: Vec<PathBuf>, is_live: bool) -> Result<ReplaySess
         sources.seek_to_start();
     }
     spawn_player(sources, false).map_err(|error| (path, error))
+}
+
+/// Keeps one source of each run: its socket, which takes commands, or else its longest recording.
+fn drop_twins(slots: &mut Vec<Slot>) {
+    let length = |source: &Source| span_of(source).and_then(|(start, end)| end.duration_since(start).ok());
+    let merit = |source: &Source| (source.remote().is_some(), length(source));
+    slots.sort_by_cached_key(|slot| Reverse(slot.source.as_ref().map(merit)));
+
+    let mut runs = HashSet::new();
+    slots.retain(|slot| slot.source.as_ref().and_then(state_of).is_none_or(|state| runs.insert(identify_run(state))));
+    slots.sort_by_key(|slot| slot.number);
 }
 
 /// Reports each attempt to open a source, until one succeeds or the viewer has closed.

@@ -13,11 +13,27 @@ pub(super) type Opened = (usize, Result<Source, OpenError>);
 
 /// A source as the user has named it.
 pub(super) struct Slot {
+    /// The index among the paths that the user has given.
+    pub(super) number: usize,
     pub(super) path: PathBuf,
     /// This is `None` until the node has been up.
     pub(super) source: Option<Source>,
     /// Why the source cannot be opened, unless its node is only not running.
     pub(super) fault: Option<String>,
+    /// The name that the node had when it was opened, which also holds before its start.
+    pub(super) name: Option<String>,
+}
+
+impl Slot {
+    pub(super) fn new(number: usize, path: PathBuf) -> Self {
+        Self { number, path, source: None, fault: None, name: None }
+    }
+
+    pub(super) fn fill(&mut self, source: Option<Source>, fault: Option<String>) {
+        self.name = source.as_ref().and_then(state_of).and_then(|state| state.name.clone());
+        self.source = source;
+        self.fault = fault;
+    }
 }
 
 /// Puts the result of a later attempt into its slot.
@@ -27,9 +43,9 @@ pub(super) fn admit(slots: &mut [Slot], (index, result): Opened) {
         Err(error) if error.is_not_running() => None,
         Err(error) => Some(error.to_string()),
     };
-    let Some(slot) = slots.get_mut(index) else { return };
-    slot.source = result.ok().filter(|_| fault.is_none());
-    slot.fault = fault;
+    if let Some(slot) = slots.iter_mut().find(|slot| slot.number == index) {
+        slot.fill(result.ok().filter(|_| fault.is_none()), fault);
+    }
 }
 
 /// Returns what a node without a name goes by.

@@ -39,7 +39,7 @@ pub(super) struct Sources {
 
 impl Sources {
     pub(super) fn one(source: Source) -> Self {
-        Self::new(vec![Slot { path: PathBuf::new(), source: Some(source), fault: None }], None, None)
+        Self::new(vec![Slot { source: Some(source), ..Slot::new(0, PathBuf::new()) }], None, None)
     }
 
     /// At least one of the slots must have a source.
@@ -223,8 +223,9 @@ impl Sources {
     fn describe_slot(&self, index: usize, slot: &Slot, time: Timestamp, is_live: bool) -> OwnNode {
         let model = slot.source.as_ref().map(|source| source.player.state());
         let known = model.and_then(ReplayModel::shared_state);
+        let name = known.as_ref().and_then(|state| state.name.clone()).or_else(|| slot.name.clone());
         let mut node = OwnNode {
-            name: known.as_ref().and_then(|state| state.name.clone()).unwrap_or_else(|| slot::file_name(&slot.path)),
+            name: name.unwrap_or_else(|| slot::file_name(&slot.path)),
             peer: known.as_ref().map_or_else(|| placeholder_peer_id(NodeIndex(index)), |state| state.session.peer),
             state: None,
             now: Timestamp::default(),

@@ -14,7 +14,7 @@ use crate::{
 };
 
 /// Returns the events that rebuild `state`.
-pub(super) fn to_events(state: &State, now: Timestamp) -> Vec<Event> {
+pub(crate) fn to_events(state: &State, now: Timestamp) -> Vec<Event> {
     Snapshot { before: lasting_events(state, now), counters: state.requests.snapshot(now), after: query_events(state) }
         .into_events()
 }

@@ -215,8 +215,9 @@ impl Ui {
             let index = if let NodeSelector::Peer(peer) = node {
                 demo.own.index_of(peer)
             } else {
-                // A name such as `n1` is parsed like that of a demo node.
-                demo.own.nodes.iter().position(|own| own.name == node.to_string())
+                // A name such as `n02` is parsed like that of a demo node.
+                let named = line.split_whitespace().nth(1).and_then(|name| demo.own.find(name));
+                named.and_then(|named| demo.own.index_of(&named.peer))
             };
             let Some(index) = index else { return self.show_error("`be` takes one of your nodes, which F6 lists") };
             return self.switch_to_own_node(index, &demo.own);

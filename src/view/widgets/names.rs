@@ -137,8 +137,17 @@ impl<'a> NameFirst<'a> {
             Some(claim) if self.width() > width && self.is_distinct(claim, room) => {
                 format!("({})", text::truncate(claim, room))
             }
+            _ if self.width() > width => self.fit_own_name(width).unwrap_or_else(|| self.label.fit(width)),
             _ => self.label.fit(width),
         }
+    }
+
+    /// Shortens the name of one of a viewer's nodes in the middle, because such names often differ only at their end.
+    fn fit_own_name(&self, width: usize) -> Option<String> {
+        let own = &self.scene.demo.own;
+        let short = text::truncate_middle(&own.get(&self.peer)?.name, width);
+        let namesakes = own.nodes.iter().filter(|node| text::truncate_middle(&node.name, width) == short);
+        (namesakes.count() == 1).then(|| short.into_owned())
     }
 
     /// Returns whether the part of `claim` that fits into `room` columns identifies the peer.

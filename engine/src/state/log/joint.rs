@@ -1,10 +1,10 @@
 //! Joins the logs of several nodes. A message between two of them is taken from its sender, who knows its query.
 
-use std::{cmp::Reverse, sync::Arc};
+use std::sync::Arc;
 
 use super::{Entry, EntryKind, Log, MAX_ENTRIES, QueryRef, TurnoverKind};
 use crate::{
-    dht::Direction,
+    dht::{Direction, Timestamp},
     state::{
         Peer, State,
         own::{OwnNode, OwnNodes},
@@ -38,18 +38,20 @@ impl Log {
                         self.earlier_queries.extend(state.queries.share(query.id).map(|shared| (*query, shared)));
                     }
                 }
-                // All times before the start of the host are the same on its timeline, but their ages are not.
-                all.push((Reverse(node.now.since(entry.at)), moved));
+                // The present of a growing file is only known to within a poll, so ages could swap two entries.
+                all.push((state.wall_clock_at(entry.at), moved));
             }
         }
-        all.sort_by_key(|(age, entry)| (*age, entry.node, entry.number));
+        all.sort_by_key(|(time, entry)| (*time, entry.node, entry.number));
 
         self.entries.clear();
         self.received.clear();
+        let mut at = Timestamp::default();
         for (number, (_, entry)) in (0..).zip(all) {
+            at = at.max(entry.at);
             let list =
                 if matches!(entry.kind, EntryKind::Received(_)) { &mut self.received } else { &mut self.entries };
-            list.push_back(Arc::new(Entry { number, ..entry }));
+            list.push_back(Arc::new(Entry { at, number, ..entry }));
         }
     }
 }

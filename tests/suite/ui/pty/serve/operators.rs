@@ -3,7 +3,7 @@
 use super::server::Server;
 use crate::{
     common::{
-        assertions::assert_contains,
+        assertions::{assert_contains, assert_not_contains},
         process::{KADSCOPE_BIN, LOOPBACK_ARGS, RunToEnd as _},
         terminal::{Terminal, pty_size},
     },
@@ -62,5 +62,15 @@ fn viewer_saves_the_last_minutes_and_invites_no_put() {
     viewer.run("get earlier", "✗ get earlier");
     viewer.run(&format!("record {} --last 5m", second.path("incident.jsonl")), "recording to");
     second.wait_for_text("incident.jsonl", "get earlier");
+    viewer.run("record off", "recorded ");
+
+    viewer.wait_for("5 s ago");
+    viewer.run(&format!("record {} --last 2s", second.path("short.jsonl")), "short.jsonl");
+    viewer.run("get later", "✗ get later");
+    second.wait_for_text("short.jsonl", "get later");
+    assert_not_contains(&second.read("short.jsonl"), "get earlier");
+    let replay = Terminal::start(&["replay", &second.path("short.jsonl")]);
+    replay.wait_for("1 connected");
+    replay.terminate();
     viewer.terminate();
 }

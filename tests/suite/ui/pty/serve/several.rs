@@ -14,7 +14,7 @@ use crate::{
     ui::pty::headless_command,
 };
 
-const NAMES: [&str; 4] = ["api", "index", "n1", "worker"];
+const NAMES: [&str; 4] = ["api", "index", "n01", "worker"];
 
 /// Starts nodes that know each other, and record their events.
 fn start_nodes(names: &[&str]) -> Vec<Server> {
@@ -54,8 +54,8 @@ fn put_on_one_node_and_get_on_another_are_in_one_chart_live_and_replayed() {
     viewer.wait_for("api> ");
     viewer.wait_for("Peers · 3");
     viewer.run("put color blue", "api: put color = blue → stored");
-    viewer.run("be n1", "n1> ");
-    viewer.run("be nobody", "`be` takes one of your nodes: api, index, n1, worker");
+    viewer.run("be n01", "n01> ");
+    viewer.run("be nobody", "`be` takes one of your nodes: api, index, n01, worker");
     viewer.type_keys(key::CTRL_U);
     viewer.type_keys("be worker\rget color\r");
     wait_for_both_queries(&viewer);
@@ -162,6 +162,25 @@ fn missing_source_comes_up_by_itself_and_a_broken_one_is_named() {
     viewer.wait_for("2 of 3 up");
     viewer.assert_shows("✓ put color = blue");
     viewer.terminate();
+}
+
+#[test]
+fn socket_and_recording_of_one_node_count_once_and_a_recording_outlasts_a_switch() {
+    let servers = start_nodes(&["api", "worker"]);
+    let paths = [servers[0].path("events"), servers[0].socket(), servers[1].socket(), servers[1].path("missing")];
+    let mut viewer = open("attach", &paths);
+    viewer.wait_for("api> ");
+    viewer.run("get color", "✗ get color");
+    viewer.run(&format!("record {}", servers[0].path("copy")), "recording to");
+    viewer.run("be worker", "worker> ");
+    viewer.run("record off", "recorded ");
+    viewer.run("network", "2 of 3 up");
+    viewer.terminate();
+}
+
+#[test]
+fn command_without_its_option_is_not_taken_for_sources() {
+    assert_contains(&refusal(&["attach", "a.socket", "put", "color", "blue"]), "pass it with -c");
 }
 
 #[test]
