@@ -248,10 +248,10 @@ fn bootstrap_verdict(query: &Query, state: &State) -> Verdict {
             + failures.format_suffix()
             + failures::unneeded_suffix(query)
             + table
-            + query.join_gap().map_or_else(
-                || timeout_suffix(query).into(),
-                |gap| Message::from(". ") + into_warning(format!("The join is incomplete, because {gap}")),
-            )
+            + query.join_gap().map_or_default(|gap| {
+                Message::from(". ") + into_warning(format!("The join is incomplete, because {gap}"))
+            })
+            + timeout_suffix(query)
             + failures.cause_suffix(),
     )
 }

@@ -244,7 +244,8 @@ fn check_total_attempts(world: &World) {
     let mut attempted = 0;
     for query in world.state.queries.iter() {
         let listed = world.state.requests.outbound.newest_first().filter(|request| request.query == Some(query.id));
-        let count = query.counts(world.now).requests + query.store_requests;
+        let checks = u32::try_from(query.outcome.unconfirmed.len()).expect("a query checks few peers");
+        let count = query.counts(world.now).requests + query.store_requests + checks;
         assert_eq!(listed.count(), count as usize, "{:?}", query.format_result());
         attempted += count;
     }

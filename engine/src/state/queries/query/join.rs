@@ -40,7 +40,7 @@ pub enum JoinGap {
 impl fmt::Display for JoinGap {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Self::TimedOut => f.write_str("it timed out"),
+            Self::TimedOut => f.write_str("it ran out of time"),
             Self::Unanswered(buckets) => {
                 let names = list_names(buckets.iter().map(|cpl| format!("#{cpl}")), MAX_LISTED_BUCKETS, 0);
                 write!(f, "no peer responded for {} {names}", inflect(buckets.len(), "bucket", "buckets"))
