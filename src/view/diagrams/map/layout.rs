@@ -62,7 +62,7 @@ pub(super) fn arrange(tree: &Tree, room: Room, theme: &Theme) -> Drawing {
             Shape::Leaf | Shape::Empty | Shape::Center => leaf::draw(&mut drawing, &grid, index),
         });
     }
-    forks::draw(&mut drawing, &grid, &tops);
+    forks::draw(&mut drawing, &grid, &tops, true);
     labels::draw(&mut drawing, &grid, bracket);
     hops::draw(&mut drawing, &grid);
     drawing.legend = legend(&drawing, &grid);

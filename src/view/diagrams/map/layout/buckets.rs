@@ -105,7 +105,7 @@ impl BucketLanes {
         let mut drawing = Drawing::default();
         let tops: Vec<usize> =
             (0..grid.columns.len()).map(|index| self.draw_column(&mut drawing, &grid, index)).collect();
-        forks::draw(&mut drawing, &grid, &tops);
+        forks::draw(&mut drawing, &grid, &tops, true);
         if !self.has_names
             && let Some(index) = grid.piles().next()
         {

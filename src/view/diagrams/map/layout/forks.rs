@@ -12,7 +12,7 @@ use super::{
 use crate::view::widgets::{bits, text};
 
 /// Draws every fork. `tops` has the first row of each column, where its stem ends.
-pub(super) fn draw(drawing: &mut Drawing, grid: &Grid, tops: &[usize]) {
+pub(super) fn draw(drawing: &mut Drawing, grid: &Grid, tops: &[usize], has_bits: bool) {
     for fork in &grid.forks {
         let y = grid.fork_y(fork.depth);
         let x = fork_x(grid, fork);
@@ -29,7 +29,8 @@ pub(super) fn draw(drawing: &mut Drawing, grid: &Grid, tops: &[usize]) {
                 None => (grid.stem_x(side.start), tops[side.start]),
             };
             let cells = x.min(end_x) + 1..x.max(end_x);
-            draw_edge(drawing, grid, fork, &side, cells, y);
+            let label = if has_bits { edge_label(grid, fork, &side) } else { String::new() };
+            draw_edge(drawing, grid, fork, &side, &label, cells, y);
             drawing.put(end_x, y, Span::styled(corner, style));
             draw_stem(drawing, grid, &side, end_x, y + 1..end_y);
         }
@@ -102,9 +103,16 @@ fn line_style(grid: &Grid, columns: &Range<usize>) -> Style {
 }
 
 /// Draws the horizontal line from a fork to one of its sides.
-fn draw_edge(drawing: &mut Drawing, grid: &Grid, fork: &Fork, side: &Range<usize>, cells: Range<usize>, y: usize) {
-    let label = edge_label(grid, fork, side);
-    let label = text::truncate(&label, cells.len());
+fn draw_edge(
+    drawing: &mut Drawing,
+    grid: &Grid,
+    fork: &Fork,
+    side: &Range<usize>,
+    label: &str,
+    cells: Range<usize>,
+    y: usize,
+) {
+    let label = text::truncate(label, cells.len());
     let line_style = line_style(grid, side);
     // The first bit on the right side is bold, because it matches the center and makes that side the closer one. Later
     // bits are bold only on the trunk, where they are sure to match too.

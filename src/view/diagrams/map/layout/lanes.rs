@@ -263,7 +263,8 @@ impl Lanes {
         let tops: Vec<usize> = (0..grid.columns.len())
             .map(|index| draw_column(&mut drawing, &grid, index, self.note_rows(&grid, index)))
             .collect();
-        forks::draw(&mut drawing, &grid, &tops);
+        // Without the heading that explains them, the bits would only crowd the counts of the piles and the ruler.
+        forks::draw(&mut drawing, &grid, &tops, stature.extras >= Extras::Heading || !self.has_ruler(tree));
         for lane in self.list.iter().filter(|lane| lane.span != grid.spans[lane.column]) {
             forks::draw_side_stem(&mut drawing, &grid, lane.column, lane.x());
         }

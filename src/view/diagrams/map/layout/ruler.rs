@@ -9,7 +9,7 @@ use std::ops::RangeInclusive;
 use ratatui::text::{Line, Span};
 
 use super::drawing::Drawing;
-use crate::view::Theme;
+use crate::view::{Theme, widgets::text};
 
 const LABEL: &str = "bits matched";
 const LABEL_GAP: usize = 2;
@@ -42,7 +42,9 @@ pub(super) fn draw(drawing: &mut Drawing, y: usize, width: usize, ticks: &[Tick]
         drawing.put(0, y, LABEL);
     } else {
         let end = drawing.end_of_row(y);
-        let label = if end + 1 + LABEL.len() <= width { LABEL } else { "bits" };
-        drawing.put((end + LABEL_GAP).min(width.saturating_sub(label.len())), y, label);
+        // The pointer keeps the label from being read with the last number alone.
+        let mut labels = ["◂ bits matched", LABEL].into_iter();
+        let label = labels.find(|label| end + text::width(label) < width).unwrap_or("bits");
+        drawing.put((end + LABEL_GAP).min(width.saturating_sub(text::width(label))), y, label);
     }
 }

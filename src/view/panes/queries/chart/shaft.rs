@@ -27,6 +27,8 @@ pub(super) const HEAVY: &str = "━";
 pub(super) struct Shaft {
     pub(super) dash: &'static str,
     pub(super) style: Style,
+    /// The style of the dot and the head, which the color of a frame would hide.
+    tip_style: Style,
     /// The mark on the recipient's lifeline.
     pub(super) end: Option<Span<'static>>,
 }
@@ -39,25 +41,32 @@ impl Shaft {
             Outcome::Next => ("·", theme.active, None),
             Outcome::Awaited => ("╌", theme.active, None),
             Outcome::Unseen => ("─", theme.frame, None),
-            Outcome::Failed => (solid, color, Some(Span::styled("×", theme.bad))),
+            Outcome::Failed => (solid, if is_gray { color } else { theme.bad }, Some(Span::styled("×", theme.bad))),
             Outcome::Record => (solid, color, Some(Span::styled("■", theme.mark))),
             Outcome::Other => {
                 let response = Span::styled("●", if is_gray { theme.quiet } else { theme.good });
                 (solid, color, arrow.is_in_lookup().then_some(response))
             }
         };
-        Self { dash, style, end }
+        let tip_style = if style == theme.frame { theme.quiet } else { style };
+        Self { dash, style, tip_style, end }
+    }
+
+    pub(super) fn plain(dash: &'static str, style: Style, end: Option<Span<'static>>) -> Self {
+        Self { dash, style, tip_style: style, end }
     }
 
     /// Returns the arrow from one column to another, which is at least two columns away.
     pub(super) fn draw(self, from: usize, to: usize) -> Piece {
         let dashes = self.dash.repeat(from.abs_diff(to).saturating_sub(2));
+        let line = |left: &'static str, right: &'static str| {
+            [Span::styled(left, self.tip_style), Span::styled(dashes, self.style), Span::styled(right, self.tip_style)]
+        };
         if to > from {
-            let line = Span::styled(format!("●{dashes}▶"), self.style);
-            return (from, [line].into_iter().chain(self.end).collect());
+            return (from, line("●", "▶").into_iter().chain(self.end).collect());
         }
-        let line = Span::styled(format!("◀{dashes}●"), self.style);
-        (to + usize::from(self.end.is_none()), self.end.into_iter().chain([line]).collect())
+        let line = line("◀", "●");
+        (to + usize::from(self.end.is_none()), self.end.into_iter().chain(line).collect())
     }
 }
 

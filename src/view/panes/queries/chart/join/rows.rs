@@ -216,11 +216,9 @@ impl<'a> JoinStory<'a> {
 
         let is_in_bucket = |peer: &PeerId| state.peers.position(peer).common_prefix(&state.position) == cpl;
         let shaft = if self.query.finished.is_none() && self.query.refreshed_bucket() == Some(cpl) {
-            Shaft { dash: "╌", style: theme.active, end: None }
+            Shaft::plain("╌", theme.active, None)
         } else {
-            Shaft {
-                dash: "─", style: theme.accent, end: self.table.iter().any(is_in_bucket).then(|| self.mark(true))
-            }
+            Shaft::plain("─", theme.accent, self.table.iter().any(is_in_bucket).then(|| self.mark(true)))
         };
         row.push(shaft.draw(own_x, x));
         let summary = self.summarize(|request| buckets.iter().any(|bucket| request.bucket == Some(bucket.cpl)));

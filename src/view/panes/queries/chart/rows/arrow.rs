@@ -58,7 +58,7 @@ impl ArrowRow<'_> {
     /// Draws the ends of several arrows, without the arrows.
     pub(super) fn counted(&self, arrows: &[&Arrow]) -> Vec<Piece> {
         let Painter { scene, leaves, width, .. } = *self.painter;
-        let Shaft { dash, style, end } = Shaft::new(arrows[0], false, scene.theme);
+        let Shaft { dash, style, end, .. } = Shaft::new(arrows[0], false, scene.theme);
         let mark = end.unwrap_or_else(|| Span::styled(if dash == "─" { "●" } else { dash }, style));
         let mut pieces: Vec<Piece> = arrows.iter().map(|arrow| (leaves.x_of(&arrow.to), mark.clone().into())).collect();
         let marks = shaft::extent(&pieces);
