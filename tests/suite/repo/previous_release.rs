@@ -120,7 +120,7 @@ fn data_folder_and_recording_open_whole() {
     let recording = dir.path().join("old.jsonl").display().to_string();
     let mut replay = Terminal::start_with_size(pty_size(48, 160), KADSCOPE_BIN, &["replay", &recording], &[]);
     replay.wait_for("F2 Peers");
-    replay.run("jump 100%", "Found “pear”");
+    replay.run("jump 100%", "get held → “pear”");
     replay.run("log", "Notices, newest first");
     for text in ["put own: acknowledged by 1 of 1 peer", "provide film: told 1 peer", "get held: pear"] {
         replay.assert_shows(text);
