@@ -6,6 +6,7 @@ use std::{
     io::{self, BufRead as _, BufReader, Read},
     sync::{Arc, mpsc::sync_channel},
     thread,
+    time::SystemTime,
 };
 
 use super::{
@@ -39,6 +40,8 @@ pub(super) struct ReaderPosition {
     latest_micros: u64,
     /// The offset that is added to all timestamps, because each session in a file starts at zero.
     session_start_micros: u64,
+    /// When the latest session has started, if it has said so.
+    session_started: Option<SystemTime>,
     decoder: Decoder,
 }
 
@@ -52,7 +55,12 @@ impl ReaderPosition {
     fn rebase_timestamp(&mut self, event: &Event, at: Timestamp) -> Timestamp {
         let is_session_event = matches!(event, Event::Node(NodeEvent::Session(_)));
         let latest_plausible = at.0.saturating_add(self.session_start_micros).saturating_add(MAX_REORDERING_MICROS);
-        if is_session_event && latest_plausible < self.latest_micros {
+        // A run may be shorter than the reordering that is allowed for, so its start time counts too.
+        let started = if let Event::Node(NodeEvent::Session(session)) = event { session.started } else { None };
+        let is_restart = self.session_started.zip(started).is_some_and(|(before, now)| before != now);
+        self.session_started = started.or(self.session_started);
+        let has_gone_back = at.0.saturating_add(self.session_start_micros) < self.latest_micros;
+        if (is_restart && has_gone_back) || (is_session_event && latest_plausible < self.latest_micros) {
             // The clock has jumped back, so another session starts here.
             self.session_start_micros = self.latest_micros;
         }
