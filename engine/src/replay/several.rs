@@ -24,7 +24,7 @@ use crate::{
 const MAX_SOURCES: usize = 64;
 const RETRY_INTERVAL: Duration = Duration::from_millis(500);
 /// How long the viewer waits for further live sources once one has answered, and for the settings of a live node.
-const PATIENCE: Duration = Duration::from_secs(2);
+const OPENING_TIMEOUT: Duration = Duration::from_secs(2);
 const POLL_INTERVAL: Duration = Duration::from_millis(10);
 
 /// A path, and why the sources cannot be shown because of it.
@@ -44,7 +44,8 @@ pub fn open_several(mut paths: Vec<PathBuf>, is_live: bool) -> Result<ReplaySess
 
     let (opened_tx, arrivals) = mpsc::channel();
     for (index, path) in paths.iter().cloned().enumerate() {
-        let (opened_tx, count) = (opened_tx.clone(), paths.len());
+        let opened_tx = opened_tx.clone();
+        let count = paths.len();
         thread::spawn(move || keep_opening(index, &path, is_live, count, &opened_tx));
     }
     drop(opened_tx);
@@ -54,7 +55,7 @@ pub fn open_several(mut paths: Vec<PathBuf>, is_live: bool) -> Result<ReplaySess
     while results.iter().any(Option::is_none) {
         let timeout = deadline.map_or(Duration::MAX, |deadline| deadline.saturating_duration_since(Instant::now()));
         let Ok((index, result)) = arrivals.recv_timeout(timeout) else { break };
-        deadline = deadline.or_else(|| (is_live && result.is_ok()).then(|| Instant::now() + PATIENCE));
+        deadline = deadline.or_else(|| (is_live && result.is_ok()).then(|| Instant::now() + OPENING_TIMEOUT));
         results[index] = Some(result);
     }
     if !results.iter().flatten().any(Result::is_ok) {
@@ -131,7 +132,7 @@ fn open_live(path: &Path, count: usize) -> Result<Source, OpenError> {
     player.share_budget(count);
     seek_to_first_event(&mut player)?;
 
-    let deadline = Instant::now() + PATIENCE / 2;
+    let deadline = Instant::now() + OPENING_TIMEOUT / 2;
     while player.state().state().is_some_and(|state| !state.has_snapshot) && Instant::now() < deadline {
         player.poll_new_events();
         if !player.step() {
@@ -161,7 +162,8 @@ fn check_overlap(slots: &[Slot]) -> Result<(), Refusal> {
             return Err((path.clone(), OpenError::Unrelated(cause)));
         }
         if own_end > end {
-            (end, latest) = (own_end, path);
+            end = own_end;
+            latest = path;
         }
     }
     Ok(())
