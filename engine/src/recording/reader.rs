@@ -71,6 +71,17 @@ impl ReaderPosition {
     }
 }
 
+/// Makes the time since the start of its run the uptime in a session event, because the time of day follows from that.
+/// The node's own uptime is shorter by as long as it took to start.
+fn keep_run_time(event: &mut Event, at: Timestamp) {
+    if let Event::Node(NodeEvent::Session(session)) = event
+        && session.program.is_none()
+        && !session.is_demo()
+    {
+        session.up = session.up.map(|_| at.since(Timestamp::default()));
+    }
+}
+
 /// An item of a recording, with the position at which it was read.
 pub(super) struct PositionedItem {
     pub(super) item: ReadItem,
@@ -272,7 +283,7 @@ impl<R: Read> Reader<R> {
         }
 
         let is_partial = matches!(decoded.line, DecodedLine::Partial(..));
-        let (at, event) = match decoded.line {
+        let (at, mut event) = match decoded.line {
             DecodedLine::Event(at, event) => (at, event),
             DecodedLine::NewerVersion(at, event, version) => {
                 let detail = format!(
@@ -290,8 +301,11 @@ impl<R: Read> Reader<R> {
             DecodedLine::Unknown(name) => return Some(ReadItem::UnknownEvent { line_number, name }),
         };
 
-        let at = self.position.rebase_timestamp(&event, at);
-        Some(ReadItem::Event(RecordedEvent { event, at, is_partial }))
+        let rebased = self.position.rebase_timestamp(&event, at);
+        if rebased != at {
+            keep_run_time(&mut event, at);
+        }
+        Some(ReadItem::Event(RecordedEvent { event, at: rebased, is_partial }))
     }
 
     fn defer_problem(&mut self, kind: ProblemKind, line_number: u64, detail: &str) {
@@ -355,4 +369,33 @@ pub(super) fn read_ahead<R: Read + Send + 'static>(
         }
     })?;
     Ok(receiver.into_iter().flatten())
+}
+
+#[cfg(test)]
+mod tests {
+    use std::time::Duration;
+
+    use super::*;
+    use crate::dht::{PeerId, SessionInfo};
+
+    fn session_started_at(seconds: u64) -> Event {
+        let started = Some(SystemTime::UNIX_EPOCH + Duration::from_secs(seconds));
+        NodeEvent::Session(SessionInfo { started, ..SessionInfo::new(PeerId::random()) }).into()
+    }
+
+    #[test]
+    fn run_continues_the_timeline_however_short_the_one_before_was() {
+        for length in [Timestamp(300_000), Timestamp(5_000_000)] {
+            let mut position = ReaderPosition::default();
+            position.rebase_timestamp(&session_started_at(10), length);
+            assert_eq!(position.rebase_timestamp(&session_started_at(20), Timestamp(7)), Timestamp(length.0 + 7));
+        }
+    }
+
+    #[test]
+    fn session_event_that_is_slightly_out_of_order_starts_no_run() {
+        let mut position = ReaderPosition::default();
+        position.rebase_timestamp(&session_started_at(10), Timestamp(300_000));
+        assert_eq!(position.rebase_timestamp(&session_started_at(10), Timestamp(299_000)), Timestamp(299_000));
+    }
 }

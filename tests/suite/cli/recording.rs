@@ -8,7 +8,7 @@ use std::{
     path::{Path, PathBuf},
     process::Output,
     sync::Arc,
-    time::{Duration, Instant},
+    time::{Duration, Instant, SystemTime},
 };
 
 use fastrand::Rng;
@@ -450,6 +450,27 @@ fn verified_position(player: &Player<NoticeLog>) -> u64 {
     let position = player.position().events;
     assert_eq!(position, notices.len() as u64);
     position
+}
+
+#[test]
+fn time_of_day_is_exact_in_each_run_although_the_node_starts_late() {
+    let dir = tempfile::tempdir().expect("failed to create temp dir");
+    let path = dir.path().join("runs.jsonl");
+    let starts = [100, 900].map(|seconds| SystemTime::UNIX_EPOCH + Duration::from_secs(seconds));
+    let peer = PeerId::random();
+    let mut lines = Vec::new();
+    for (started, at) in starts.into_iter().zip([8, 5].map(|seconds| Timestamp(seconds * 1_000_000))) {
+        let session = SessionInfo { started: Some(started), up: Some(Duration::ZERO), ..SessionInfo::new(peer) };
+        lines.extend_from_slice(Encoder::default().encode(at, &NodeEvent::Session(session).into(), &Derived::Nothing));
+    }
+    fs::write(&path, lines).expect("failed to write file");
+
+    let mut player = Player::open(&path, ReplayModel::default()).expect("failed to open recording");
+    for expected in [108, 905] {
+        assert!(player.step());
+        let time = player.state().state().and_then(|state| state.wall_clock_at(player.position().time));
+        assert_eq!(time, Some(SystemTime::UNIX_EPOCH + Duration::from_secs(expected)));
+    }
 }
 
 #[test]

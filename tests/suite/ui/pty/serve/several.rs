@@ -131,7 +131,7 @@ fn restart_without_a_goodbye_is_no_problem_and_keeps_the_time_of_day() {
 
     let restarted_by = SystemTime::now();
     worker.send("put color blue\n");
-    worker.wait_for_text("events", "query_finished");
+    worker.wait_for_text("events", r#""kind":"put""#);
     worker.stop();
     let mut player = Player::open(worker.path("events").as_ref(), ReplayModel::default()).expect("it is a recording");
     player.seek_to_end();
