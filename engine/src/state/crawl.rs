@@ -44,6 +44,8 @@ pub struct Crawl {
     pub counts: CrawlCounts,
     /// The peers, in the order in which they were first queried or returned by another peer.
     pub peers: Vec<CrawledPeer>,
+    /// What every frame reads of each of [`Self::peers`]. Unlike their entries, this fits into the processor's cache.
+    pub places: Vec<(Position, Reachability)>,
     /// The distinct agent names.
     pub agents: Interner,
     /// The distinct sets of protocols, each joined with newlines.
@@ -248,6 +250,7 @@ impl Crawl {
             finished: None,
             counts: CrawlCounts::default(),
             peers: Vec::new(),
+            places: Vec::new(),
             agents: Interner::default(),
             protocols: Interner::default(),
             changes: None,
@@ -279,8 +282,10 @@ impl Crawl {
     pub fn closest(&self, target: &Position, k: usize) -> Vec<PeerId> {
         // The farthest of the current candidates is at the top of the heap.
         let mut candidates: BinaryHeap<(Distance, PeerId)> = BinaryHeap::new();
-        for entry in self.responders() {
-            let distance = entry.position.distance(target);
+        let entries = self.peers.iter().zip(&self.places);
+        for (entry, (position, _)) in entries.filter(|(_, (_, reachability))| *reachability == Reachability::Responded)
+        {
+            let distance = position.distance(target);
             if candidates.len() < k {
                 candidates.push((distance, entry.peer));
             } else if let Some(mut farthest) = candidates.peek_mut()
@@ -366,6 +371,7 @@ impl Crawl {
             (true, Some(_)) => Reachability::Unresponsive,
             (false, _) => Reachability::Unreachable,
         };
+        self.places[index] = (entry.position, entry.reachability);
         entry.address.clone_from(&report.address);
         entry.agent = agent;
         let name = reported.and_then(|agent| agent.name);
@@ -419,7 +425,9 @@ impl Crawl {
         }
         let index = u32::try_from(self.peers.len()).unwrap_or(u32::MAX);
         self.indices.insert(peer, index);
-        self.peers.push(CrawledPeer::new(peer));
+        let entry = CrawledPeer::new(peer);
+        self.places.push((entry.position, entry.reachability));
+        self.peers.push(entry);
         index
     }
 }

@@ -41,10 +41,8 @@ fn contains_lookalike(haystack: &str, needle: &str) -> bool {
 /// Searches without allocating. `needle` must be lowercase.
 fn contains_ignore_ascii_case(haystack: &[u8], needle: &[u8]) -> bool {
     let Some(&first_byte) = needle.first() else { return true };
-    // Comparing the first byte is cheap and rules out most windows.
-    haystack
-        .windows(needle.len())
-        .any(|window| window[0].to_ascii_lowercase() == first_byte && window.eq_ignore_ascii_case(needle))
+    let mut starts = memchr::memchr2_iter(first_byte, first_byte.to_ascii_uppercase(), haystack);
+    starts.any(|start| haystack.get(start..start + needle.len()).is_some_and(|part| part.eq_ignore_ascii_case(needle)))
 }
 
 #[cfg(test)]

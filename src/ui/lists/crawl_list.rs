@@ -3,7 +3,11 @@
 //! Rows are sorted lazily with a heap, so showing one screen of ten thousand peers takes a single pass instead of a
 //! full sort.
 
-use std::{cmp::Reverse, collections::BinaryHeap, iter};
+use std::{
+    cmp::{Ordering, Reverse},
+    collections::BinaryHeap,
+    iter,
+};
 
 use strum::VariantArray;
 
@@ -70,10 +74,10 @@ impl<'a> CrawlList<'a> {
         let filter = ui.filter_for(Pane::Nodes);
         let used_terms = terms(filter).filter(|term| !term.is_empty());
         let results: Vec<(&str, Vec<bool>)> = used_terms.map(|term| (term, search(crawl, term, state, demo))).collect();
-        for (index, peer) in crawl.peers.iter().enumerate() {
+        for index in 0..crawl.peers.len() {
             let is_match = |term: &str| results.iter().any(|(searched, matches)| matches[index] && *searched == term);
             if filter.is_empty() || matches_row(filter, is_match) {
-                list.entries.push(RankedPeer { rank: list.rank(peer), index });
+                list.entries.push(RankedPeer { rank: list.rank(index), index });
             }
         }
         list
@@ -90,14 +94,18 @@ impl<'a> CrawlList<'a> {
     /// Returns the rows around `anchor`.
     pub(crate) fn rows(&self, anchor: RowAnchor) -> Rows<'a, &'a CrawledPeer> {
         let current = self.find_entry(anchor);
-        // `None` compares less than any entry, so without a current row all entries end up below the pivot.
         let pivot = if anchor == RowAnchor::Bottom { Some(RankedPeer::MAX) } else { current };
 
         // Growing these vectors on demand would copy megabytes several times per frame.
         let mut above = Vec::with_capacity(self.len());
         let mut below = Vec::with_capacity(self.len());
-        above.extend(self.entries.iter().copied().filter(|entry| Some(*entry) < pivot));
-        below.extend(self.entries.iter().copied().filter(|entry| Some(*entry) > pivot).map(Reverse));
+        for entry in &self.entries {
+            match pivot.map_or(Ordering::Greater, |pivot| entry.cmp(&pivot)) {
+                Ordering::Less => above.push(*entry),
+                Ordering::Equal => {}
+                Ordering::Greater => below.push(Reverse(*entry)),
+            }
+        }
 
         let peers = &self.crawl.peers;
         let to_row = move |entry: RankedPeer| {
@@ -114,15 +122,17 @@ impl<'a> CrawlList<'a> {
     /// Returns the entry at `anchor`, if the anchor is a peer that matches the filter.
     fn find_entry(&self, anchor: RowAnchor) -> Option<RankedPeer> {
         let index = self.crawl.index_of(&anchor.peer()?)?;
-        let entry = RankedPeer { rank: self.rank(&self.crawl.peers[index]), index };
+        let entry = RankedPeer { rank: self.rank(index), index };
         self.entries.contains(&entry).then_some(entry)
     }
 
     /// Returns a peer's rank in the current sort order. Lower ranks come first.
-    fn rank(&self, peer: &CrawledPeer) -> u128 {
+    fn rank(&self, index: usize) -> u128 {
+        let peer = &self.crawl.peers[index];
+        let (position, reachability) = &self.crawl.places[index];
         let rank = match self.sort.column {
-            CrawlColumn::Reachability => peer.reachability as u128,
-            CrawlColumn::Distance => distance_rank(&peer.position.distance(&self.origin)),
+            CrawlColumn::Reachability => *reachability as u128,
+            CrawlColumn::Distance => distance_rank(&position.distance(&self.origin)),
             CrawlColumn::TableSize => descending_rank(peer.table.as_ref().map_or(0, |table| table.len() + 1)),
             CrawlColumn::InDegree => descending_rank(peer.in_degree as usize),
             CrawlColumn::Agent => peer.agent.map_or(u128::MAX, |agent| text_rank(self.crawl.agents.get(agent))),

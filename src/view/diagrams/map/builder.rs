@@ -84,10 +84,10 @@ impl<'a> From<&'a Peer> for Member<'a> {
     }
 }
 
-impl<'a> From<&'a CrawledPeer> for Member<'a> {
-    fn from(crawled: &'a CrawledPeer) -> Self {
-        let fault = crawl_fault(crawled.reachability);
-        Self { peer: &crawled.peer, position: &crawled.position, fault, can_store: fault.is_none() }
+impl<'a> Member<'a> {
+    fn crawled(crawled: &'a CrawledPeer, (position, reachability): &'a (Position, Reachability)) -> Self {
+        let fault = crawl_fault(*reachability);
+        Self { peer: &crawled.peer, position, fault, can_store: fault.is_none() }
     }
 }
 
@@ -213,8 +213,9 @@ impl<'a> TreeBuilder<'a> {
         };
         let known = self.scene.state.peers.including_hidden().take(MAX_FILTERED_PEERS);
         let changed: BTreeMap<PeerId, &Peer> = known.filter(has_changed).map(|peer| (peer.id, peer)).collect();
-        let unchanged = crawl.peers.iter().filter(|crawled| !changed.contains_key(&crawled.peer));
-        self.count_members(unchanged.map(Member::from).chain(changed.values().copied().map(Member::from)));
+        let members = crawl.peers.iter().zip(&crawl.places).map(|(crawled, place)| Member::crawled(crawled, place));
+        let unchanged = members.filter(|member| !changed.contains_key(member.peer));
+        self.count_members(unchanged.chain(changed.values().copied().map(Member::from)));
         self.changed_since_crawl = changed;
     }
 
