@@ -174,7 +174,7 @@ fn example_program_and_kadscope_share_values_side_by_side() {
     program.send_line("PUT greeting hello");
     program.wait_for("Stored greeting");
     viewer.wait_for("put greeting: acknowledged by 1 of 1 peer");
-    viewer.wait_for("put greeting → stored  on this node and ");
+    viewer.wait_for("put greeting → stored on this node and ");
     node.type_line("get greeting");
     node.wait_for("hello");
 

@@ -258,7 +258,11 @@ impl<'a> LogChart<'a> {
         if let Some(end) = chain.last() {
             legend.push(shaft::HEAVY, theme.accent, format!("path to {}", leaves.name(end)));
         }
-        legend.drawn_in(canvas, rows_area).merged(leaves.draw(canvas, tree_area, stature, chain))
+        let mut legend = legend.drawn_in(canvas, rows_area);
+        if window.rows.iter().any(|row| row.is_gray(&leaves)) {
+            legend.push("─", theme.quiet, "also asked");
+        }
+        legend.merged(leaves.draw(canvas, tree_area, stature, chain))
     }
 }
 

@@ -36,6 +36,8 @@ const MIN_KEY_WIDTH: usize = 9;
 const MIN_NAME_WIDTH: usize = 7;
 const MAX_NAME_WIDTH: usize = 16;
 const DIRECTION: &str = "closer →";
+/// A tree of more lanes needs a heading to show the bits of its forks.
+const MAX_SIMPLE_LANES: usize = 4;
 const PUBLISHER: &str = "publisher";
 
 #[derive(Clone, Debug)]
@@ -263,18 +265,36 @@ impl Lanes {
         let tops: Vec<usize> = (0..grid.columns.len())
             .map(|index| draw_column(&mut drawing, &grid, index, self.note_rows(&grid, index)))
             .collect();
-        // Without the heading that explains them, the bits would only crowd the counts of the piles and the ruler.
-        forks::draw(&mut drawing, &grid, &tops, stature.extras >= Extras::Heading || !self.has_ruler(tree));
+        forks::draw(&mut drawing, &grid, &tops, self.has_bits(tree, stature.extras));
         for lane in self.list.iter().filter(|lane| lane.span != grid.spans[lane.column]) {
             forks::draw_side_stem(&mut drawing, &grid, lane.column, lane.x());
         }
-        if let Some(index) = grid.piles().next() {
-            pile::add_unit(&mut drawing, &grid, index, tops[index]);
-        }
+        self.label_piles(&mut drawing, &grid);
         self.draw_heading(&mut drawing, &grid);
         label_leaf_rows(&mut drawing, &grid);
         drawing.legend = super::legend(&drawing, &grid);
         drawing
+    }
+
+    /// Without the heading that explains them, the bits of many forks are noise. Chosen IDs and buckets are about bits.
+    fn has_bits(&self, tree: &Tree, extras: Extras) -> bool {
+        let is_simple = self.list.len() <= MAX_SIMPLE_LANES || tree.short_ids().is_some();
+        extras >= Extras::Heading || !tree.is_around_key() || (is_simple && !self.has_piles())
+    }
+
+    /// Says what the piles are, below the longest run of them.
+    fn label_piles(&self, drawing: &mut Drawing, grid: &Grid) {
+        let runs = self.list.split(|lane| lane.node.is_some());
+        let Some([first, .., last] | [first @ last]) = runs.max_by_key(|run| run.len()) else { return };
+        let longest = if grid.tree.unit == "nodes" { "other nodes" } else { "other peers" };
+        for label in [longest, "others"] {
+            let centered = (first.span.start + last.span.end).saturating_sub(label.len()) / 2;
+            let is_free = |x: &usize| drawing.is_free(&(x.saturating_sub(1)..x + label.len() + 1), grid.ground);
+            if let Some(x) = [centered, centered + 1, centered.saturating_sub(1)].into_iter().find(is_free) {
+                drawing.put(x, grid.ground, Span::styled(label, grid.theme.quiet));
+                return;
+            }
+        }
     }
 
     /// Says why a leaf outside the bracket has a copy.
@@ -310,6 +330,8 @@ impl Lanes {
             let shortest = if grid.tree.unit == "known" { "known peers" } else { &scope };
             put(&[&format!("{scope}, by hash"), &scope, shortest], 1);
             put(&["closer to the key →", DIRECTION], 1);
+        } else if grid.tree.is_around_key() {
+            put(&["closer to the key →", DIRECTION], 0);
         } else {
             put(&[DIRECTION], 0);
         }

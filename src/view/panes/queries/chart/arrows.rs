@@ -158,6 +158,10 @@ impl Arrow {
         arrows
     }
 
+    pub(super) fn is_gray(&self, has_chain: bool) -> bool {
+        has_chain && self.importance < Importance::Result
+    }
+
     pub(super) fn is_in_lookup(&self) -> bool {
         matches!(self.stage, Some(Stage::Hop(_)))
     }
@@ -191,21 +195,26 @@ fn with_referrals(referrals: &Referrals, request: &RequestReport, (outcome, word
 fn describe_referrals(referrals: &Referrals, request: &RequestReport, closer: Option<PeerId>) -> Description {
     let query = referrals.query;
     let may_ask = query.finished.is_none() && query.store_requests == 0 && query.refreshed_bucket().is_none();
-    let mut followed = referrals.list_followed(request.to);
     // Once the lookup is over, it matters more that the end of its chain knew no closer peer.
     let is_end = referrals.chain.last() == Some(&request.to) && closer.is_none() && !may_ask;
-    if !followed.is_empty() && !is_end {
-        followed.push("replied".to_owned());
-        return (Outcome::Other, followed);
+    let mut wordings = if is_end { Vec::new() } else { referrals.list_followed(request.to) };
+    if wordings.is_empty() {
+        match closer {
+            Some(closer) if may_ask || referrals.has_asked(&closer) => {
+                wordings.push(format!("suggested {}", referrals.name(&closer)));
+            }
+            Some(_) if request.kind == RpcKind::FindNode => {
+                return describe(Outcome::Other, &["had no better lead", "added no lead", "replied"]);
+            }
+            _ => return describe_empty(request.kind),
+        }
     }
-    let Some(closer) = closer else { return describe_empty(request.kind) };
-    if may_ask || referrals.has_asked(&closer) {
-        describe(Outcome::Other, &[&format!("suggested {}", referrals.name(&closer)), "replied"])
-    } else if request.kind == RpcKind::FindNode {
-        describe(Outcome::Other, &["had no better lead", "added no lead", "replied"])
-    } else {
-        describe_empty(request.kind)
+    // If nobody had the value, the headline says so.
+    if !may_ask && !query.values.is_empty() && referrals.is_among_closest(&request.to) {
+        wordings.insert(0, format!("had no copy, {}", wordings[0]));
     }
+    wordings.push("replied".to_owned());
+    (Outcome::Other, wordings)
 }
 
 fn describe_sent(referrals: &Referrals, request: &RequestReport) -> Description {
@@ -260,8 +269,11 @@ fn describe_store(scene: &Scene, query: &Query, request: &RequestReport, result:
 }
 
 fn describe_failure(failure: &Failure) -> Description {
-    let shortest = if *failure == Failure::NoListener { "down" } else { "failed" };
-    describe(Outcome::Failed, &[&text::escape(&failure.to_string()), failure_word(Some(failure)), shortest])
+    let word = failure_word(Some(failure));
+    match failure {
+        Failure::NoListener => describe(Outcome::Failed, &[word, "down"]),
+        _ => describe(Outcome::Failed, &[&text::escape(&failure.to_string()), word, "failed"]),
+    }
 }
 
 /// Describes a response that has neither a record nor a closer peer.

@@ -4,6 +4,7 @@ use super::{
     arrows::{Arrow, Importance, Outcome},
     groups::Group,
 };
+use crate::view::diagrams::map::Leaves;
 use kadscope_engine::state::queries::query::Stage;
 
 #[derive(Clone)]
@@ -40,6 +41,10 @@ impl<'g> Row<'g> {
 
     pub(super) fn has_arrows_of(&self, group: &Group) -> bool {
         matches!(self, Self::Arrow(own, _) | Self::Counted(own, _) if std::ptr::eq(*own, group))
+    }
+
+    pub(super) fn is_gray(&self, leaves: &Leaves) -> bool {
+        matches!(self, Self::Arrow(group, arrow) if arrow.is_gray(group.has_chain(leaves)))
     }
 
     /// Returns the stage that all arrows of the row belong to.

@@ -124,8 +124,9 @@ fn present(groups: &[Group], height: usize, has_piles: bool) -> Window<'_> {
         if block.len() > room {
             block = block::with_title(group, Importance::Result, room);
         }
-        // Some of an earlier query's holders would be taken for all of them.
-        if !blocks.is_empty() && block.iter().flat_map(Row::arrows).count() < block::count_essential(group) {
+        // An earlier query has an arrow for each of its results, or else only its title, which tells the result.
+        let arrow_count = block.iter().filter(|row| matches!(row, Row::Arrow(..))).count();
+        if !blocks.is_empty() && arrow_count < block::count_essential(group) {
             block = block::with_title(group, Importance::Result, 1);
         }
         room = room.saturating_sub(block.len() + gap.len());

@@ -32,6 +32,8 @@ pub(super) struct Group {
     pub(super) glyph: Span<'static>,
     /// The wordings of the title, longest first.
     pub(super) titles: Vec<String>,
+    /// The result of a query that has ended, which follows the title if no arrow has a row.
+    pub(super) result: Option<String>,
     pub(super) style: Style,
     pub(super) target: Option<ClickTarget>,
     pub(super) arrows: Vec<Arrow>,
@@ -53,6 +55,11 @@ pub(super) struct Marks {
 }
 
 impl Group {
+    /// Returns whether the arrows are ranked. Among piles, that holds from the first hop on, before a chain is known.
+    pub(super) fn has_chain(&self, leaves: &Leaves) -> bool {
+        self.has_hops || leaves.has_piles()
+    }
+
     /// Returns whether the group has the requests of a query.
     pub(super) fn is_query(&self) -> bool {
         self.arrows.iter().any(|arrow| arrow.stage.is_some())
@@ -92,6 +99,7 @@ impl Narrator<'_> {
             at,
             glyph: Span::styled("←", self.scene.theme.accent),
             titles: Vec::new(),
+            result: None,
             style: Style::new(),
             target: None,
             arrows: Vec::new(),
@@ -163,16 +171,16 @@ impl Narrator<'_> {
         let scene = self.scene;
         let is_followed = self.is_followed(entries);
         let is_only_title = !is_followed && self.leaves.has_piles() && scene.ui.chart_scroll().is_none();
+        let mut result = query.finished.map(|_| format!(" → {}", query_status::summary(scene, query)));
         let suffix = if entries.is_continued() {
             ", continued".to_owned()
-        } else if query.finished.is_some() && (query.requests == 0 || query.is_routine() || is_only_title) {
-            format!(" → {}", query_status::summary(scene, query))
         } else {
-            String::new()
+            result.take_if(|_| query.requests == 0 || query.is_routine() || is_only_title).unwrap_or_default()
         };
         let mut group = Group {
             glyph: query_status::glyph(scene, query),
             titles: self.query_titles(query, entries.node(), &suffix),
+            result,
             style: if is_followed { scene.theme.strong } else { Style::new() },
             target: (self.is_listed(query, entries) && scene.is_current_node())
                 .then_some(ClickTarget::Lookup(query.id, None)),

@@ -17,7 +17,7 @@ use crate::view::{
             self,
             narration::{self, Narration},
         },
-        map::Leaves,
+        map::{Lane, Leaves},
     },
     panes::queries::idle,
     widgets::{
@@ -40,8 +40,6 @@ const MAX_LINES: usize = 3;
 const MAX_NAMED_HOLDERS: usize = 2;
 const GAP: &str = "  ";
 const SEPARATOR: &str = " · ";
-/// A narrower chart says "3 of 9 shown" instead of "9 asked, 3 shown".
-const MIN_WIDTH_FOR_ASKED_AND_SHOWN: usize = 64;
 /// The columns of the figures that say what the rows leave out, as in "11 asked, 3 shown".
 const OMISSIONS_WIDTH: usize = 17;
 const MIN_EVENT_WIDTH: usize = 26;
@@ -139,7 +137,12 @@ impl<'a> Headline<'a> {
     }
 
     fn gap(&self) -> &'static str {
-        if self.lead.last().map_or(0, Line::width) == 0 { "" } else { GAP }
+        match self.query {
+            _ if self.lead.last().map_or(0, Line::width) == 0 => "",
+            // "stored on 4 peers" is one phrase.
+            Some(query) if query.kind.stores() && !self.holders.is_empty() => " ",
+            _ => GAP,
+        }
     }
 
     fn room_for_figures(&self) -> usize {
@@ -159,6 +162,7 @@ impl<'a> Headline<'a> {
         let theme = scene.theme;
         let requests: Vec<RequestReport> = query.reports().filter(is_asked).collect();
         let mut figures = Vec::from_iter(self.describe_holders().map(|place| part(2, place, theme.quiet)));
+        let holders_width: usize = figures.iter().map(Part::width).sum();
         let wait_index = figures.len();
 
         let hop_of =
@@ -168,15 +172,9 @@ impl<'a> Headline<'a> {
         if hops > usize::from(!leaves.has_piles()) && query.finished.is_some() {
             figures.push(part(4, pluralize(hops, "hop"), theme.quiet));
         }
-        match omissions.shown {
-            Some(shown) if self.width < MIN_WIDTH_FOR_ASKED_AND_SHOWN => {
-                figures.push(part(0, format!("{shown} of {asked} shown"), theme.quiet));
-            }
-            Some(shown) => figures.push(part(0, format!("{asked} asked, {shown} shown"), theme.quiet)),
-            None if asked > 0 && (hops > 1 || leaves.has_piles()) => {
-                figures.push(part(3, format!("{asked} asked"), theme.quiet));
-            }
-            None => {}
+        let asked_index = figures.len();
+        if omissions.shown.is_none() && asked > 0 && (hops > 1 || leaves.has_piles()) {
+            figures.push(part(3, format!("{asked} asked"), theme.quiet));
         }
 
         let failed: Vec<PeerId> =
@@ -187,6 +185,13 @@ impl<'a> Headline<'a> {
         }
         if omissions.running > 0 {
             figures.push(part(0, format!("{} more running", omissions.running), theme.active));
+        }
+        if let Some(shown) = omissions.shown {
+            let long = format!("{asked} asked, {shown} shown");
+            let needed = holders_width + text::width(SEPARATOR) + long.len() + essential_width(&figures);
+            let fits = query.finished.is_some() && needed <= self.room_for_figures();
+            let words = if fits { long } else { format!("{shown} of {asked} shown") };
+            figures.insert(asked_index, part(0, words, theme.quiet));
         }
         let room = self.room_for_figures().saturating_sub(essential_width(&figures));
         if let Some(wait) = self.describe_wait(query, &requests, room) {
@@ -204,7 +209,9 @@ impl<'a> Headline<'a> {
             0 if self.holders.is_empty() => return None,
             0 => "on this node".to_owned(),
             _ if self.holders.contains(&own) && !self.leaves.has_piles() => {
-                format!("here and on {}", format_peer_count(peer_count))
+                let is_holder = |lane: &Lane| lane.node.is_some_and(|node| self.holders.contains(&node));
+                let all = if peer_count > 2 && self.leaves.lanes().iter().all(is_holder) { "all " } else { "" };
+                format!("here and on {all}{}", format_peer_count(peer_count))
             }
             _ => format!("{on} {}", format_peer_count(peer_count)),
         };

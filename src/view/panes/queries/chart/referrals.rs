@@ -47,6 +47,11 @@ impl<'a> Referrals<'a> {
         self.asked.iter().any(|(asked, _)| asked == peer)
     }
 
+    /// Returns whether a peer is one of the closest that have responded, which are expected to have the record.
+    pub(super) fn is_among_closest(&self, peer: &PeerId) -> bool {
+        self.query.lookup().is_some_and(|lookup| lookup.closest_responders().any(|other| other.id == *peer))
+    }
+
     /// Returns whether a peer is in the chain, and has led to the next one.
     pub(super) fn is_link(&self, peer: &PeerId) -> bool {
         self.chain.split_last().is_some_and(|(_, links)| links.contains(peer))

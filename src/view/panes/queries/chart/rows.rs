@@ -203,7 +203,7 @@ impl<'a> Painter<'a> {
             Folded::Nothing => String::new(),
             Folded::Lookup(count) => format!(", after {count} {}", RpcKind::FindNode.word()),
             Folded::Some(count) => format!(", {} folded", pluralize(count, "request")),
-            Folded::All(count) => format!(", {}", pluralize(count, "request")),
+            Folded::All(count) => group.result.clone().unwrap_or_else(|| format!(", {}", pluralize(count, "request"))),
         };
         let title = choose(&group.titles, room);
         // The age gives way to the suffix.

@@ -34,8 +34,14 @@ pub(super) struct Shaft {
 }
 
 impl Shaft {
-    pub(super) fn new(arrow: &Arrow, is_gray: bool, theme: &Theme) -> Self {
-        let color = if is_gray { theme.frame } else { color(arrow, theme) };
+    /// Beside a chain, the other arrows are gray, or have the color of their result.
+    pub(super) fn new(arrow: &Arrow, has_chain: bool, theme: &Theme) -> Self {
+        let is_gray = arrow.is_gray(has_chain);
+        let color = match (arrow.importance, arrow.outcome) {
+            _ if is_gray => theme.frame,
+            (Importance::Result, Outcome::Record) if has_chain => theme.mark,
+            _ => color(arrow, theme),
+        };
         let solid = if arrow.importance == Importance::Chain { HEAVY } else { "─" };
         let (dash, style, end) = match arrow.outcome {
             Outcome::Next => ("·", theme.active, None),
@@ -85,7 +91,7 @@ pub(super) struct Response {
 }
 
 impl Response {
-    pub(super) fn new(arrow: &Arrow, name: String, is_gray: bool, theme: &Theme) -> Self {
+    pub(super) fn new(arrow: &Arrow, name: String, has_chain: bool, theme: &Theme) -> Self {
         let (separator, style) = match arrow.outcome {
             Outcome::Awaited => (":", theme.active),
             Outcome::Failed => (":", theme.bad),
@@ -97,7 +103,7 @@ impl Response {
         };
         let name_style = match arrow.importance {
             Importance::Chain => theme.strong,
-            _ if is_gray => theme.quiet,
+            _ if arrow.is_gray(has_chain) => theme.quiet,
             _ => Style::new(),
         };
         let endings = arrow.wordings.iter().map(|words| Span::styled(format!("{separator} {words}"), style));

@@ -296,7 +296,7 @@ fn readme_commands_show_every_holder_by_name_in_a_small_window() {
     let mut session = Terminal::start_with_size(pty_size(24, 80), KADSCOPE_BIN, &["demo"], &[]);
     session.wait_for("You know only 25");
     session.type_keys("put color blue\r");
-    session.wait_for("put color = blue → stored  on 4 peers");
+    session.wait_for("put color = blue → stored on 4 peers");
     session.wait_for_screen("four holders with names", |screen| screen.matches("■ n").count() == 4);
     session.assert_shows(OFFER_NOTICE);
     assert_shows_all_panes(&session);

@@ -171,6 +171,19 @@ fn put_folds_its_lookup_before_rows_scroll_off() {
 }
 
 #[test]
+fn earlier_query_without_room_for_its_arrows_is_a_title_with_its_result() {
+    let mut world = with_peers(4);
+    put(&mut world, 20.0, 1, 4);
+    world.start_query(30.0, 2, Kind::Get, "color");
+    for peer in (1..=4).map(id) {
+        world.send(30.0, 2, RpcKind::GetValue, peer, ASKED);
+    }
+    let chart = pane(&world, 80, 24);
+    assert_shows(&chart, "put color = red → stored on 4 peers");
+    assert_hides(&chart, "stored it");
+}
+
+#[test]
 fn scrolled_rows_stay_until_the_next_command() {
     let mut world = with_peers(2);
     for number in 1..=9 {

@@ -169,13 +169,13 @@ impl<'a> JoinStory<'a> {
 
     fn describe_request(&self, arrow: &Arrow) -> Row {
         let Scene { state, theme, .. } = *self.scene;
-        let is_gray = arrow.importance < Importance::Result && !self.chain.is_empty();
-        let mut shaft = Shaft::new(arrow, is_gray, theme);
+        let has_chain = !self.chain.is_empty();
+        let mut shaft = Shaft::new(arrow, has_chain, theme);
         if matches!(arrow.outcome, Outcome::Other | Outcome::Unseen) {
             shaft.end = Some(self.mark(self.table.contains(&arrow.to)));
         }
         let to = self.x_of(state.peers.position(&arrow.to).common_prefix(&state.position));
-        let response = Response::new(arrow, fit_name(self.scene, &arrow.to, NAME_WIDTH), is_gray, theme);
+        let response = Response::new(arrow, fit_name(self.scene, &arrow.to, NAME_WIDTH), has_chain, theme);
         let mut row = response.at_head(self.own_x(), to, &(HOP_WIDTH..self.tree.width()));
         row.push(shaft.draw(self.own_x(), to));
         row

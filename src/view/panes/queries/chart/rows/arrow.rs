@@ -5,7 +5,7 @@ use ratatui::text::{Line, Span};
 use super::{INDENT, Painter};
 use crate::view::{
     panes::queries::chart::{
-        arrows::{Arrow, Cargo, Importance},
+        arrows::{Arrow, Cargo},
         block::Row,
         groups::Group,
         shaft::{self, Piece, Response, Shaft},
@@ -35,8 +35,8 @@ impl ArrowRow<'_> {
     pub(super) fn single(&self, arrow: &Arrow) -> Vec<Piece> {
         let Painter { scene, leaves, .. } = *self.painter;
         let (from, to) = self.ends(arrow);
-        let is_gray = arrow.importance < Importance::Result && (self.group.has_hops || leaves.has_piles());
-        let response = Response::new(arrow, leaves.name(&arrow.to), is_gray, scene.theme);
+        let has_chain = self.group.has_chain(leaves);
+        let response = Response::new(arrow, leaves.name(&arrow.to), has_chain, scene.theme);
 
         let column = self.painter.response_x();
         let has_times = !leaves.has_piles() && self.painter.width - column >= MIN_WIDTH_FOR_TIMES;
@@ -44,7 +44,7 @@ impl ArrowRow<'_> {
         let time = time.map(text::format_short_duration);
         let end = self.painter.width - time.as_ref().map_or(0, |time| text::width(time) + TIME_GAP);
 
-        let mut pieces = vec![Shaft::new(arrow, is_gray, scene.theme).draw(from, to)];
+        let mut pieces = vec![Shaft::new(arrow, has_chain, scene.theme).draw(from, to)];
         if leaves.has_piles() {
             pieces.extend(response.at_head(from, to, &(self.indent() + STAGE_WIDTH..end)));
         } else {

@@ -134,6 +134,26 @@ fn holder_names_the_peers_that_were_asked_because_of_it() {
 }
 
 #[test]
+fn smallest_chart_says_what_its_piles_and_gray_arrows_are() {
+    let world = paused().world;
+    assert_shows(line_with(&pane(&world, 80, 24), "@ you"), "other");
+    assert_shows(&pane(&world, 120, 30), "─ also asked");
+}
+
+#[test]
+fn closest_peer_without_the_value_says_so_once_the_get_has_ended() {
+    let mut world = with_query(demo_network_with_k(200, 4));
+    for (peer, closer) in [(id(1), vec![id(150)]), (id(150), Vec::new())] {
+        world.send(80.0, 1, RpcKind::GetValue, peer, ASKED);
+        world.send(80.0, 1, RpcKind::GetValue, peer, answered(closer));
+    }
+    world.apply(80.0, NodeEvent::RecordFound { query: QUERY, peer: Some(id(150)), value: b"blue".to_vec() });
+    assert_shows(&pane(&world, 250, 70), "n1 suggested n150");
+    world.finish_query(80.1, 1, 2, 0);
+    assert_shows(&pane(&world, 250, 70), "n1 had no copy, suggested n150");
+}
+
+#[test]
 fn other_queries_get_titles_as_far_as_the_chain_leaves_room() {
     let mut world = put("color").world;
     for number in 2..=12 {

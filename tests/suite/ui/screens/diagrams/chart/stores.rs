@@ -112,7 +112,7 @@ fn assert_rows(world: &World, expected: [&str; 3]) {
 fn value_that_a_check_finds_is_stored_without_an_acknowledgment() {
     let world = put(&[Recipient { check: Some(StoreCheck::Same), ..RESETS }], 0);
     assert_eq!(result(&world).0, OutcomeCode::Ok);
-    assert_shows(&pane(&world, 200, 55), "stored  on this node and user1");
+    assert_shows(&pane(&world, 200, 55), "stored on this node and user1");
     assert_rows(&world, ["stored it", "stored it", "stored"]);
 }
 
@@ -171,8 +171,8 @@ proptest! {
 
         let chart = pane(&world, 200, 55);
         let headline = chart.lines().nth(1).unwrap_or_default();
-        let claimed = headline.split_once("→ stored  ").map_or(0, |(_, rest)| {
-            let count = rest.split_once("on ").and_then(|(_, rest)| rest.split(' ').next()?.parse().ok());
+        let claimed = headline.split_once("→ stored ").map_or(0, |(_, rest)| {
+            let count = rest.split_once(" peer").and_then(|(start, _)| start.rsplit(' ').next()?.parse().ok());
             count.unwrap_or(rest.matches("user").count())
         });
         prop_assert_eq!(claimed, stored.len(), "{}", chart);
