@@ -93,6 +93,13 @@ impl Legend {
         self
     }
 
+    /// Moves the entry of a glyph to the end, where it is left out first.
+    #[must_use]
+    pub(crate) fn ending_with(mut self, glyph: char) -> Self {
+        self.0.sort_by_key(|entry| entry.glyph.content.starts_with(glyph));
+        self
+    }
+
     /// Returns each glyph with its meaning.
     pub(crate) fn entries(&self) -> impl Iterator<Item = (&Span<'static>, &str)> {
         self.0.iter().map(|entry| (&entry.glyph, entry.meaning.as_str()))

@@ -258,11 +258,12 @@ impl<'a> LogChart<'a> {
         if let Some(end) = chain.last() {
             legend.push(shaft::HEAVY, theme.accent, format!("path to {}", leaves.name(end)));
         }
-        let mut legend = legend.drawn_in(canvas, rows_area);
+        let mut legend = legend.drawn_in(canvas, rows_area).merged(leaves.draw(canvas, tree_area, stature, chain));
         if window.rows.iter().any(|row| row.is_gray(&leaves)) {
             legend.push("─", theme.quiet, "also asked");
         }
-        legend.merged(leaves.draw(canvas, tree_area, stature, chain))
+        // The key and the piles have labels in the tree.
+        legend.ending_with('◆').ending_with('⣿')
     }
 }
 

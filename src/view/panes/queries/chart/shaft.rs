@@ -132,7 +132,11 @@ impl Response {
             return vec![(to - 1 - before.width(), before)];
         }
         let name = Line::styled(text::truncate(&self.name.content, to).into_owned(), self.name.style);
-        vec![(to.saturating_sub(name.width() + 1), name), behind_tail]
+        let mut pieces = vec![(to.saturating_sub(name.width() + 1), name)];
+        if behind_tail.1.spans.len() > 1 {
+            pieces.push(behind_tail);
+        }
+        pieces
     }
 }
 
