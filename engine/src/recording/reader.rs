@@ -52,7 +52,7 @@ impl ReaderPosition {
     }
 
     /// Converts the session-relative time of an event into the time since the start of the recording.
-    fn rebase_timestamp(&mut self, event: &Event, at: Timestamp) -> Timestamp {
+    fn rebase_timestamp(&mut self, event: &mut Event, at: Timestamp) -> Timestamp {
         let is_session_event = matches!(event, Event::Node(NodeEvent::Session(_)));
         let latest_plausible = at.0.saturating_add(self.session_start_micros).saturating_add(MAX_REORDERING_MICROS);
         // A run may be shorter than the reordering that is allowed for, so its start time counts too.
@@ -63,6 +63,9 @@ impl ReaderPosition {
         if (is_restart && has_gone_back) || (is_session_event && latest_plausible < self.latest_micros) {
             // The clock has jumped back, so another session starts here.
             self.session_start_micros = self.latest_micros;
+        }
+        if is_restart {
+            keep_run_time(event, at);
         }
 
         let micros = at.0.saturating_add(self.session_start_micros);
@@ -301,11 +304,8 @@ impl<R: Read> Reader<R> {
             DecodedLine::Unknown(name) => return Some(ReadItem::UnknownEvent { line_number, name }),
         };
 
-        let rebased = self.position.rebase_timestamp(&event, at);
-        if rebased != at {
-            keep_run_time(&mut event, at);
-        }
-        Some(ReadItem::Event(RecordedEvent { event, at: rebased, is_partial }))
+        let at = self.position.rebase_timestamp(&mut event, at);
+        Some(ReadItem::Event(RecordedEvent { event, at, is_partial }))
     }
 
     fn defer_problem(&mut self, kind: ProblemKind, line_number: u64, detail: &str) {
@@ -387,15 +387,15 @@ mod tests {
     fn run_continues_the_timeline_however_short_the_one_before_was() {
         for length in [Timestamp(300_000), Timestamp(5_000_000)] {
             let mut position = ReaderPosition::default();
-            position.rebase_timestamp(&session_started_at(10), length);
-            assert_eq!(position.rebase_timestamp(&session_started_at(20), Timestamp(7)), Timestamp(length.0 + 7));
+            position.rebase_timestamp(&mut session_started_at(10), length);
+            assert_eq!(position.rebase_timestamp(&mut session_started_at(20), Timestamp(7)), Timestamp(length.0 + 7));
         }
     }
 
     #[test]
     fn session_event_that_is_slightly_out_of_order_starts_no_run() {
         let mut position = ReaderPosition::default();
-        position.rebase_timestamp(&session_started_at(10), Timestamp(300_000));
-        assert_eq!(position.rebase_timestamp(&session_started_at(10), Timestamp(299_000)), Timestamp(299_000));
+        position.rebase_timestamp(&mut session_started_at(10), Timestamp(300_000));
+        assert_eq!(position.rebase_timestamp(&mut session_started_at(10), Timestamp(299_000)), Timestamp(299_000));
     }
 }

@@ -342,6 +342,7 @@ impl Replayable for ReplayModel {
             let queried = query.lookup_peers().filter(|peer| peer.requested_at.is_some()).map(|peer| peer.id);
             self.demo.add_faults(truth, &state.session.peer, queried);
         }
+        let earlier_start = self.session_start;
         match &event {
             Event::Node(NodeEvent::Session(session)) => self.on_session(session),
             Event::NodeSelected { peer, .. } => self.select_node(*peer),
@@ -386,6 +387,13 @@ impl Replayable for ReplayModel {
         if let Some(node) = self.visited.last_mut() {
             let state = Arc::make_mut(&mut node.state);
             state.apply(&event, at);
+            // In a later run, `at` includes the earlier ones, whichever node they had.
+            if let Event::Node(NodeEvent::Session(session)) = &event
+                && earlier_start.is_some_and(|start| Some(start) != session.started)
+                && !session.is_demo()
+            {
+                state.anchor_wall_clock(session, at);
+            }
             for text in self.early_warnings.drain(..) {
                 state.notices.add(NoticeKind::Warning(Warning::Recorded(text)), at);
             }

@@ -456,20 +456,23 @@ fn verified_position(player: &Player<NoticeLog>) -> u64 {
 fn time_of_day_is_exact_in_each_run_although_the_node_starts_late() {
     let dir = tempfile::tempdir().expect("failed to create temp dir");
     let path = dir.path().join("runs.jsonl");
-    let starts = [100, 900].map(|seconds| SystemTime::UNIX_EPOCH + Duration::from_secs(seconds));
     let peer = PeerId::random();
+    // The start of each run, the time of its first event, and its node.
+    let runs = [(100, 8, peer), (300, 5, peer), (500, 2, PeerId::random()), (700, 9, peer)];
     let mut lines = Vec::new();
-    for (started, at) in starts.into_iter().zip([8, 5].map(|seconds| Timestamp(seconds * 1_000_000))) {
-        let session = SessionInfo { started: Some(started), up: Some(Duration::ZERO), ..SessionInfo::new(peer) };
-        lines.extend_from_slice(Encoder::default().encode(at, &NodeEvent::Session(session).into(), &Derived::Nothing));
+    for (start, delay, peer) in runs {
+        let started = Some(SystemTime::UNIX_EPOCH + Duration::from_secs(start));
+        let event = NodeEvent::Session(SessionInfo { started, up: Some(Duration::ZERO), ..SessionInfo::new(peer) });
+        let at = Timestamp(delay * 1_000_000);
+        lines.extend_from_slice(Encoder::default().encode(at, &event.into(), &Derived::Nothing));
     }
     fs::write(&path, lines).expect("failed to write file");
 
     let mut player = Player::open(&path, ReplayModel::default()).expect("failed to open recording");
-    for expected in [108, 905] {
+    for (start, delay, _) in runs {
         assert!(player.step());
         let time = player.state().state().and_then(|state| state.wall_clock_at(player.position().time));
-        assert_eq!(time, Some(SystemTime::UNIX_EPOCH + Duration::from_secs(expected)));
+        assert_eq!(time, Some(SystemTime::UNIX_EPOCH + Duration::from_secs(start + delay)));
     }
 }
 
