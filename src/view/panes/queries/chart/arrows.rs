@@ -211,7 +211,8 @@ fn describe_referrals(referrals: &Referrals, request: &RequestReport, closer: Op
     }
     // If nobody had the value, the headline says so.
     if !may_ask && !query.values.is_empty() && referrals.is_among_closest(&request.to) {
-        wordings.insert(0, format!("had no copy, {}", wordings[0]));
+        let longer: Vec<String> = wordings.iter().take(2).map(|words| format!("had no copy, {words}")).collect();
+        wordings.splice(..0, longer);
     }
     wordings.push("replied".to_owned());
     (Outcome::Other, wordings)

@@ -255,7 +255,10 @@ impl<'a> Headline<'a> {
         if let Some(query) = self.query {
             let figures =
                 line::fit(self.figures(query, omissions), &Span::styled(SEPARATOR, quiet), self.room_for_figures());
-            ending = Line::from_iter([Span::raw(self.gap())].into_iter().chain(figures.spans));
+            // Without its peers, "stored" would run into the next figure.
+            let has_holders = self.describe_holders().is_some_and(|place| figures.to_string().starts_with(&place));
+            let gap = if has_holders || self.gap().is_empty() { self.gap() } else { GAP };
+            ending = Line::from_iter([Span::raw(gap)].into_iter().chain(figures.spans));
         }
         let room = (self.room_for_figures() + self.gap().len()).saturating_sub(ending.width());
         if let Some((when, title)) = omissions.event.as_ref().filter(|_| room >= MIN_EVENT_WIDTH) {

@@ -154,6 +154,15 @@ fn closest_peer_without_the_value_says_so_once_the_get_has_ended() {
 }
 
 #[test]
+fn stored_is_never_read_with_the_count_of_requests() {
+    for length in 1..30 {
+        let chart = pane(&put(&"k".repeat(length)).world, 80, 24);
+        let rest = chart.split_once("→ stored ").map_or("", |(_, rest)| rest);
+        assert!(rest.starts_with(['o', ' ', '│']), "{chart}");
+    }
+}
+
+#[test]
 fn other_queries_get_titles_as_far_as_the_chain_leaves_room() {
     let mut world = put("color").world;
     for number in 2..=12 {
