@@ -94,7 +94,10 @@ pub(crate) fn count_nodes(scene: &Scene, limit: usize) -> Option<usize> {
         (total - scene.demo.count(LifecycleState::Stopped)).max(total.min(2))
     } else {
         shown_peers(scene).next()?;
-        1 + shown_peers(scene).filter(|peer| !is_expendable(peer)).take(limit).count().max(1)
+        // The search ends with the last server, because thousands of clients may follow.
+        let peers = &scene.state.peers;
+        let most = limit.min(peers.len() - peers.client_count() - peers.foreign_server_count());
+        1 + shown_peers(scene).filter(|peer| !is_expendable(peer)).take(most).count().max(1)
     };
     (2..=limit).contains(&count).then_some(count)
 }
