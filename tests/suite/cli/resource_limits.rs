@@ -39,7 +39,11 @@ fn run_client(ulimit: &str, peer: &str, commands: &[&str]) -> Output {
 
 /// Starts a demo network that listens on TCP. Returns its process and its address.
 fn start_demo(node_count: &str) -> (Process, String) {
-    let arguments = ["--demo", node_count, "--tcp=127.0.0.1", "--latency", "0", "-"];
+    start_demo_with_latency(node_count, "0")
+}
+
+fn start_demo_with_latency(node_count: &str, latency: &str) -> (Process, String) {
+    let arguments = ["--demo", node_count, "--tcp=127.0.0.1", "--latency", latency, "-"];
     let process = Process::start(&mut kadscope_with_ulimit(NO_FILE_LIMIT, &arguments));
     let address = process.wait_for("listening /").replace("listening ", "");
     (process, address)
@@ -159,6 +163,15 @@ mod slow {
     #[ignore = "takes minutes: cargo test -- --ignored slow::"]
     fn crawl_of_tables_reaches_every_peer_under_low_soft_limit() {
         super::assert_crawl_reaches_every_peer("257", "-Sn 256", "crawl --tables");
+    }
+
+    #[test]
+    #[ignore = "waits for distant peers: cargo test -- --ignored slow::"]
+    fn copies_asks_distant_peers_in_turns_under_low_file_limit() {
+        let (_network, address) = super::start_demo_with_latency("24", "700ms");
+        let stdout = super::stdout_text(&super::run_client("-n 28", &address, &["copies a"]));
+        assert!(stdout.contains("#20 "), "{stdout}");
+        assert!(!stdout.contains("open file limit"), "{stdout}");
     }
 }
 

@@ -8,6 +8,7 @@ use std::{
     time::Duration,
 };
 
+use futures::{StreamExt as _, stream};
 use libp2p::kad::{self, store::RecordStore as _};
 use tokio::time::{Instant, sleep_until};
 use tracing::info;
@@ -22,6 +23,7 @@ use crate::{
     format::pluralize,
     node::{
         context::{Context, Handled},
+        host::open_files,
         log_target,
         peers::Peers,
         probes::{Exchange, Probes, Requester},
@@ -278,7 +280,7 @@ fn holds_locally(ctx: &mut Context, key: &Key, kind: RecordKind) -> bool {
     }
 }
 
-/// Queries all peers concurrently. Returns what each peer holds, and collects the providers in their responses.
+/// Queries the peers concurrently. Returns what each peer holds, and collects the providers in their responses.
 async fn request_from_all(
     requesters: Vec<(PeerId, Requester)>,
     key: &Key,
@@ -289,10 +291,13 @@ async fn request_from_all(
         RecordKind::Value => RpcKind::GetValue,
         RecordKind::Provider => RpcKind::GetProviders,
     };
-    let requests = requesters
+    let requests: Vec<_> = requesters
         .iter()
-        .map(|(_, requester)| lenient_timeout(REQUEST_TIMEOUT, requester.connect_and_request(rpc_kind, key)));
-    let responses = futures::future::join_all(requests).await;
+        .map(|(_, requester)| lenient_timeout(REQUEST_TIMEOUT, requester.connect_and_request(rpc_kind, key)))
+        .collect();
+    // Each request opens a connection of its own, and those of the node keep up to half of the files.
+    let responses: Vec<_> =
+        stream::iter(requests).buffered(open_files::connection_budget(2, usize::MAX)).collect().await;
 
     let mut copies = Vec::new();
     for ((peer, requester), response) in requesters.iter().zip(responses) {
