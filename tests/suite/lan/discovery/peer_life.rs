@@ -122,6 +122,8 @@ fn panes_agree_on_a_peer_that_joins_freezes_wakes_and_quits() {
     let Some(lan) = create_lan(3) else { return };
     let (mut explorer, bob, carol) = start_three_nodes(&lan);
     explorer.run("put size large", "put size: acknowledged");
+    // The result does not wait for a slow peer.
+    bob.wait_for_glyphs(&explorer, [Some('●'), Some('●'), Some('■')]);
 
     bob.process.send_signal("STOP");
     get_beside_silent_peer(&mut explorer, &bob);
