@@ -73,7 +73,7 @@ async fn update_reaches_holders_and_a_former_publisher_that_reads_it() {
         assert_shows(&list(&world, &Listing::Queries), "This node's copy was older: blue");
         let lookup = unwrapped(&draw(&world.with_pane(Pane::Queries)).pane_text(Pane::Queries));
         assert_shows(&lookup, "Earlier: found “green”");
-        assert_hides(&lookup, "has a different value");
+        assert_hides(&lookup, "This node has a different value");
     }
 }
 
