@@ -51,7 +51,8 @@ impl ReaderPosition {
         self.lines_read + 1
     }
 
-    /// Converts the session-relative time of an event into the time since the start of the recording.
+    /// Converts the session-relative time of an event into the time since the start of the recording. After a
+    /// restart, this also corrects the uptime in the session event.
     fn rebase_timestamp(&mut self, event: &mut Event, at: Timestamp) -> Timestamp {
         let is_session_event = matches!(event, Event::Node(NodeEvent::Session(_)));
         let latest_plausible = at.0.saturating_add(self.session_start_micros).saturating_add(MAX_REORDERING_MICROS);
@@ -65,7 +66,7 @@ impl ReaderPosition {
             self.session_start_micros = self.latest_micros;
         }
         if is_restart {
-            keep_run_time(event, at);
+            set_uptime(event, at);
         }
 
         let micros = at.0.saturating_add(self.session_start_micros);
@@ -74,9 +75,9 @@ impl ReaderPosition {
     }
 }
 
-/// Makes the time since the start of its run the uptime in a session event, because the time of day follows from that.
-/// The node's own uptime is shorter by as long as it took to start.
-fn keep_run_time(event: &mut Event, at: Timestamp) {
+/// Sets a session event's uptime to `at`, the time since its run began, from which the time of day is calculated. The
+/// recorded uptime leaves out the time that the node took to start.
+fn set_uptime(event: &mut Event, at: Timestamp) {
     if let Event::Node(NodeEvent::Session(session)) = event
         && session.program.is_none()
         && !session.is_demo()

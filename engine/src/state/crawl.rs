@@ -44,7 +44,7 @@ pub struct Crawl {
     pub counts: CrawlCounts,
     /// The peers, in the order in which they were first queried or returned by another peer.
     pub peers: Vec<CrawledPeer>,
-    /// What every frame reads of each of [`Self::peers`]. Unlike their entries, this fits into the processor's cache.
+    /// A compact copy of the two fields of [`Self::peers`] that every frame scans. It fits into the CPU cache.
     pub places: Vec<(Position, Reachability)>,
     /// The distinct agent names.
     pub agents: Interner,

@@ -295,7 +295,7 @@ async fn request_from_all(
         .iter()
         .map(|(_, requester)| lenient_timeout(REQUEST_TIMEOUT, requester.connect_and_request(rpc_kind, key)))
         .collect();
-    // Each request opens a connection of its own, and those of the node keep up to half of the files.
+    // Each request opens a connection. They get half of the open file limit, because the swarm may use the other half.
     let responses: Vec<_> =
         stream::iter(requests).buffered(open_files::connection_budget(2, usize::MAX)).collect().await;
 

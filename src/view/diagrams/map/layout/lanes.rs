@@ -276,7 +276,8 @@ impl Lanes {
         drawing
     }
 
-    /// Without the heading that explains them, the bits of many forks are noise. Chosen IDs and buckets are about bits.
+    /// Returns whether the forks are labeled with bits. Around a key, a large tree of hashes has them only below the
+    /// heading that explains them.
     fn has_bits(&self, tree: &Tree, extras: Extras) -> bool {
         let is_simple = self.list.len() <= MAX_SIMPLE_LANES || tree.short_ids().is_some();
         extras >= Extras::Heading || !tree.is_around_key() || (is_simple && !self.has_piles())

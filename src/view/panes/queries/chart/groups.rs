@@ -55,7 +55,7 @@ pub(super) struct Marks {
 }
 
 impl Group {
-    /// Returns whether the arrows are ranked. Among piles, that holds from the first hop on, before a chain is known.
+    /// Returns whether minor arrows are gray to set off a chain. Among piles, they are gray even before it is known.
     pub(super) fn has_chain(&self, leaves: &Leaves) -> bool {
         self.has_hops || leaves.has_piles()
     }
@@ -174,8 +174,10 @@ impl Narrator<'_> {
         let mut result = query.finished.map(|_| format!(" → {}", query_status::summary(scene, query)));
         let suffix = if entries.is_continued() {
             ", continued".to_owned()
+        } else if query.requests == 0 || query.is_routine() || is_only_title {
+            result.take().unwrap_or_default()
         } else {
-            result.take_if(|_| query.requests == 0 || query.is_routine() || is_only_title).unwrap_or_default()
+            String::new()
         };
         let mut group = Group {
             glyph: query_status::glyph(scene, query),
