@@ -26,8 +26,7 @@ use orders::{PeerColumn, RecordColumn};
 use requests::ListedRequest;
 use sort::Sort;
 
-/// The number of records that a filter checks on each side of the selection. The limit keeps the time to draw a frame
-/// below one millisecond.
+/// The number of records that a filter checks on each side of the selection. Every frame checks them again.
 pub const MAX_FILTERED_RECORDS: usize = 2_000;
 
 impl Ui {

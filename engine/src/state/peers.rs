@@ -35,7 +35,7 @@ use peer::{Role, Standing};
 pub const MAX_PEERS: usize = 120_000;
 /// The limit on [hidden](Peer::is_hidden) peers, of which a busy server meets one with every script that connects.
 const MAX_HIDDEN_PEERS: usize = 4_000;
-/// The number of peers that a filter checks on each side of the selection, so that a frame takes under a millisecond.
+/// The number of peers that a filter checks on each side of the selection. Every frame checks them again.
 pub const MAX_FILTERED_PEERS: usize = 4_000;
 /// The limit on protocols per peer. An identify message can carry more, but the list would be too long to read.
 const MAX_PROTOCOLS: usize = 64;
