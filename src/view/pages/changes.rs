@@ -54,7 +54,7 @@ pub(crate) fn write(page: &mut PageWriter, scene: &Scene, filter: ChangeFilter) 
         changes.iter().map(|(at, change)| (*at, format_change(scene, *at, change))).collect()
     };
     for (at, description) in &rows {
-        page.lines.extend(row_lines(scene, *at, description, page.width));
+        page.add_entry(row_lines(scene, *at, description, page.width));
     }
 
     if rows.len() < changes.len() && !scene.hides.controls {

@@ -51,9 +51,8 @@ pub(crate) fn write(page: &mut PageWriter, scene: &Scene, topic: Option<&str>) {
 }
 
 fn write_command(page: &mut PageWriter, scene: &Scene, spec: &CommandSpec) {
-    for line in text::wrap_escaped(&spec.usage(), page.width) {
-        page.line(line.style(scene.theme.strong_accent));
-    }
+    let usage = text::wrap_escaped(&spec.usage(), page.width);
+    page.add_entry(usage.into_iter().map(|line| line.style(scene.theme.strong_accent)));
     page.paragraph(&describe_command(spec));
     page.blank_line();
 

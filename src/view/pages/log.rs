@@ -102,7 +102,7 @@ pub(crate) fn write_notice(page: &mut PageWriter, scene: &Scene, number: u64) {
     page.blank_line();
 
     let message = names::render_result(scene, &notice_with_hint(&notice.kind, scene.state));
-    page.lines.extend(notice::notice_lines(
+    page.add_entry(notice::notice_lines(
         scene.theme,
         &message,
         NoticeMark::new(scene.state, &notice.kind),

@@ -114,7 +114,7 @@ fn write_distance(page: &mut PageWriter, scene: &Scene, id: PeerId) {
 
     page.heading("XOR distance");
     let operands = [Operand { name: "you", position: state.position }, Operand { name: &name, position }];
-    page.lines.extend(xor::lines(scene, operands, &conclusion, page.width));
+    page.add_entry(xor::lines(scene, operands, &conclusion, page.width));
 }
 
 fn write_demo_node(page: &mut PageWriter, scene: &Scene, id: PeerId) {

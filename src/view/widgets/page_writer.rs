@@ -177,7 +177,8 @@ impl PageWriter {
         self.continuations.add_entry(start..self.lines.len());
     }
 
-    fn add_entry(&mut self, lines: impl IntoIterator<Item = Line<'static>>) {
+    /// Adds lines that count as one entry, however many the width of the page makes them.
+    pub(crate) fn add_entry(&mut self, lines: impl IntoIterator<Item = Line<'static>>) {
         let start = self.lines.len();
         self.lines.extend(lines);
         self.continuations.add_entry(start..self.lines.len());

@@ -71,7 +71,7 @@ pub(super) fn write(page: &mut PageWriter, scene: &Scene) {
         let value_examples = if scene.state.stores_only_signed_values { IPFS_EXAMPLES } else { VALUE_EXAMPLES };
         for (example, meaning) in value_examples.into_iter().chain(PROVIDER_EXAMPLES) {
             let lines = text::wrap_escaped(meaning, page.width.saturating_sub(LABEL_WIDTH));
-            page.lines.extend(line::hanging_indent(
+            page.add_entry(line::hanging_indent(
                 &format!("{example:LABEL_WIDTH$}"),
                 LABEL_WIDTH,
                 theme.strong_accent,
@@ -86,18 +86,18 @@ pub(super) fn write(page: &mut PageWriter, scene: &Scene) {
         let names: Vec<&str> = specs.iter().map(|spec| spec.name).collect();
         let lines = text::wrap(&names.join(" "), page.width.saturating_sub(LABEL_WIDTH));
         let lines = lines.into_iter().map(|names| Line::from(Span::styled(names, theme.accent))).collect();
-        page.lines.extend(line::hanging_indent(&format!("{title:LABEL_WIDTH$}"), LABEL_WIDTH, theme.quiet, lines));
+        page.add_entry(line::hanging_indent(&format!("{title:LABEL_WIDTH$}"), LABEL_WIDTH, theme.quiet, lines));
     }
 
     page.heading("Keys");
     let views = VIEW_KEYS.map(|(key, name)| [Span::styled(key, theme.strong_accent), Span::raw(format!(" {name}   "))]);
-    page.lines.extend(line::wrap(views.as_flattened(), page.width, usize::MAX));
+    page.add_entry(line::wrap(views.as_flattened(), page.width, usize::MAX));
     let session_keys = if scene.ui.is_live() { &LIVE_KEYS[..] } else { &REPLAY_KEYS[..] };
     let cell = |(key, meaning): &(&'static str, &'static str)| {
         Line::from(vec![Span::styled(format!("{key:KEY_WIDTH$}"), theme.strong_accent), Span::raw(*meaning)])
     };
     let cells: Vec<Line> = GENERAL_KEYS.iter().chain(session_keys).map(cell).collect();
-    page.lines.extend(line::grid(&cells, KEY_CELL_WIDTH, page.width + 2));
+    page.add_entry(line::grid(&cells, KEY_CELL_WIDTH, page.width + 2));
 }
 
 #[cfg(test)]

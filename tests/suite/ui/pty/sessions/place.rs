@@ -65,6 +65,13 @@ fn ctrl_and_the_wheel_do_not_scroll() {
     session.terminate();
 }
 
+/// Returns the start of the first term on a page. A line that begins an entry has its term right after the border.
+fn top_term(screen: &str) -> String {
+    let mut entries = screen.lines().filter_map(|line| line.strip_prefix("│ ")).filter(|line| !line.starts_with(' '));
+    let term = entries.next().and_then(|line| line.split("  ").next()).expect("the page has entries");
+    term.chars().take(12).collect()
+}
+
 #[test]
 fn resize_keeps_the_top_entry_of_a_scrolled_page() {
     let mut session = Terminal::start_with_size(pty_size(30, 160), KADSCOPE_BIN, &DEMO, &[]);
@@ -72,12 +79,11 @@ fn resize_keeps_the_top_entry_of_a_scrolled_page() {
     session.run("help", "╭ F1 Help");
     session.type_keys(&key::PAGE_DOWN.repeat(12));
     wait_for_keys(&mut session);
-    // The first line that begins an entry has its term right after the border.
-    let screen = session.contents();
-    let mut entries = screen.lines().filter_map(|line| line.strip_prefix("│ ")).filter(|line| !line.starts_with(' '));
-    let term = entries.next().and_then(|line| line.split("  ").next()).expect("the page has entries");
+    let term = top_term(&session.contents());
 
-    resize(&mut session, 30, 80);
-    session.assert_shows(&format!("│ {}", term.chars().take(20).collect::<String>()));
+    for columns in [80, 120, 90] {
+        resize(&mut session, 30, columns);
+        assert_eq!(top_term(&session.contents()), term, "{}", session.contents());
+    }
     session.terminate();
 }
