@@ -469,10 +469,15 @@ fn time_of_day_is_exact_in_each_run_although_the_node_starts_late() {
     fs::write(&path, lines).expect("failed to write file");
 
     let mut player = Player::open(&path, ReplayModel::default()).expect("failed to open recording");
-    for (start, delay, _) in runs {
+    let mut moments = Vec::new();
+    for (start, delay, peer) in runs {
         assert!(player.step());
-        let time = player.state().state().and_then(|state| state.wall_clock_at(player.position().time));
-        assert_eq!(time, Some(SystemTime::UNIX_EPOCH + Duration::from_secs(start + delay)));
+        // A node keeps the notices of its earlier runs, so their times must stay right as well.
+        moments.retain(|(_, _, earlier_peer)| *earlier_peer == peer);
+        moments.push((player.position().time, SystemTime::UNIX_EPOCH + Duration::from_secs(start + delay), peer));
+        for (at, expected, _) in &moments {
+            assert_eq!(player.state().state().and_then(|state| state.wall_clock_at(*at)), Some(*expected));
+        }
     }
 }
 
