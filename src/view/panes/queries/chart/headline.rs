@@ -253,8 +253,9 @@ impl<'a> Headline<'a> {
         let quiet = self.scene.theme.quiet;
         let mut ending = Line::default();
         if let Some(query) = self.query {
-            let figures =
-                line::fit(self.figures(query, omissions), &Span::styled(SEPARATOR, quiet), self.room_for_figures());
+            let mut figures = self.figures(query, omissions);
+            figures.retain(|figure| figure.expendability == 0 || figure.width() <= self.room_for_figures());
+            let figures = line::fit(figures, &Span::styled(SEPARATOR, quiet), self.room_for_figures());
             // Without its peers, "stored" would run into the next figure.
             let has_holders = self.describe_holders().is_some_and(|place| figures.to_string().starts_with(&place));
             let gap = if has_holders || self.gap().is_empty() { self.gap() } else { GAP };

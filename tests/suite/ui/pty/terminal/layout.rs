@@ -128,3 +128,19 @@ fn panel_of_an_editor_shows_all_panes_and_every_holder() {
     session.run("network", "4 closest: all have it");
     session.terminate();
 }
+
+#[test]
+fn headline_leaves_out_a_count_that_it_would_have_to_cut() {
+    let arguments = ["demo", "8", "--k", "3", "--seed", "3", "--latency", "0"];
+    let mut session = Terminal::start_with_size(pty_size(30, 100), KADSCOPE_BIN, &arguments, &[]);
+    session.wait_for("press Enter to continue");
+    session.run("put a b", "✓ put a:");
+    session.run("be far:1", "switched to");
+    for key in ["z", "zz", "zzz", "zzzz"] {
+        let result = format!("get {key} → not found");
+        session.run(&format!("get {key}"), &result);
+        let screen = session.contents();
+        assert!(!screen.lines().any(|line| line.contains(&result) && line.contains('…')), "{screen}");
+    }
+    session.terminate();
+}
