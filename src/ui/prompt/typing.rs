@@ -20,7 +20,7 @@ use kadscope_engine::{
         strip_decorations,
     },
     dht::{Timestamp, short_id},
-    event::{CommandReply, ReplyDetail},
+    event::ReplyDetail,
     replay::{PlayerCommand, UNAVAILABLE_IN_REPLAY_MESSAGE},
     session::CommandOutcome,
     state::{DemoNetwork, State, notices::NoticeKind, parse_command, resolve_peer_name},
@@ -396,9 +396,12 @@ impl Ui {
     pub(in crate::ui) fn open_pending_table(&mut self, state: &State, demo: &DemoNetwork) -> Option<Effect> {
         let outcome = CommandOutcome::find(state, self.navigation.pending_table?)?;
         self.navigation.pending_table = None;
-        let NoticeKind::CommandResult(CommandReply { detail: Some(ReplyDetail::TableRead(peer)), .. }) = outcome.notice
-        else {
-            return None;
+        let NoticeKind::CommandResult(reply) = outcome.notice else { return None };
+        let peer = match reply.detail {
+            Some(ReplyDetail::TableRead(peer)) => peer,
+            // A viewer gets no details, but a table arrives right before its result.
+            None if reply.is_ok() => state.remote_tables.last_read()?,
+            _ => return None,
         };
 
         let previous_focus = self.navigation.focus;

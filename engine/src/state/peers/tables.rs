@@ -42,6 +42,11 @@ impl RemoteTables {
         self.snapshots.iter().find(|snapshot| snapshot.table.peer == *peer)
     }
 
+    /// Returns the peer whose table was read last.
+    pub fn last_read(&self) -> Option<PeerId> {
+        self.snapshots.last().map(|snapshot| snapshot.table.peer)
+    }
+
     /// Returns when and why the latest attempt to read a peer's table failed, if it did.
     pub fn failed_read(&self, peer: &PeerId) -> Option<&(Timestamp, Failure)> {
         self.failed_reads.get(peer)
