@@ -186,10 +186,11 @@ fn format_queries(SessionView { state, demo, .. }: SessionView) -> String {
 }
 
 /// Lists the notices, newest first.
-fn format_log(SessionView { state, demo, .. }: SessionView) -> String {
+fn format_log(view: SessionView) -> String {
+    let SessionView { state, demo, .. } = view;
     let to_line = |notice: &Notice| {
         let message = with_time_of_day(notice.kind.message(), state);
-        format!("{} {}", format_session_time(notice.at), demo.render_for_script(&message))
+        format!("{} {}", view.format_time(notice.at), demo.render_for_script(&message))
     };
     state.notices.newest_first().map(to_line).collect::<Vec<_>>().join("\n")
 }

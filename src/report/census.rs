@@ -3,7 +3,7 @@
 use super::{SessionView, peer_name};
 use kadscope_engine::{
     dht::{PeerId, Timestamp},
-    format::{escape, format_ago, format_omitted, format_session_time},
+    format::{escape, format_ago, format_omitted},
     state::{
         State,
         crawl::{
@@ -82,8 +82,9 @@ pub fn explain_omitted_crawl(state: &State, now: Timestamp) -> Option<String> {
     ))
 }
 
-pub(super) fn format(SessionView { state, demo, now, .. }: SessionView) -> String {
-    let Some(report) = CensusReport::new(state, format_session_time) else {
+pub(super) fn format(view: SessionView) -> String {
+    let SessionView { state, demo, now, .. } = view;
+    let Some(report) = CensusReport::new(state, |at| view.format_time(at)) else {
         return explain_omitted_crawl(state, now).unwrap_or_else(|| NO_CRAWL_MESSAGE.to_owned());
     };
 
@@ -94,7 +95,7 @@ pub(super) fn format(SessionView { state, demo, now, .. }: SessionView) -> Strin
     lines.extend(report.tables.clone());
 
     if let Some(PeerChanges { since, new_peers, lost_peers }) = report.changes {
-        lines.push(format!("Since the crawl of {}", format_session_time(since)));
+        lines.push(format!("Since the crawl of {}", view.format_time(since)));
         for (label, peers) in [("new", new_peers), ("lost", lost_peers)] {
             push_truncated(&mut lines, peers, |peer| format!("  {label:<6}  {}", peer_name(demo, peer)));
         }

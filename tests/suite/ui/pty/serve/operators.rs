@@ -22,12 +22,31 @@ fn attached_script_gives_the_time_of_day_of_a_crawl() {
     viewer.wait_for("1 connected");
     viewer.terminate();
 
-    let mut script = headless_command(KADSCOPE_BIN, &["attach", &second.socket(), "-c", "crawl", "-c", "closest a"]);
+    let mut script = headless_command(KADSCOPE_BIN, &["attach", &second.socket()]);
+    for command in ["crawl", "crawl", "closest a", "census", "log"] {
+        script.args(["-c", command]);
+    }
     let output = script.run_to_end().expect("failed to run kadscope");
     let text = String::from_utf8_lossy(&output.stdout);
-    let (_, rest) = text.split_once("known from the crawl at ").unwrap_or_else(|| panic!("no crawl in {text}"));
-    let time = rest.split_whitespace().next().unwrap_or_default();
-    assert_eq!(time.split(':').count(), 3, "{text}");
+    for lead in ["known from the crawl at ", "Crawl of ", "Since the crawl of "] {
+        let (_, rest) = text.split_once(lead).unwrap_or_else(|| panic!("no {lead:?} in {text}"));
+        let time = rest.split_whitespace().next().unwrap_or_default();
+        assert_eq!(time.split(':').count(), 3, "after {lead:?} in {text}");
+    }
+    let time_in_log = text.lines().find_map(|line| line.strip_suffix(" closest a")).expect("the log has the command");
+    assert_eq!(time_in_log.split(':').count(), 3, "{text}");
+}
+
+#[test]
+fn viewer_shows_the_table_of_a_peer_that_is_named_by_its_address() {
+    let first = Server::start(&[]);
+    let second = Server::start(&["--peer", &first.address()]);
+    let mut viewer = second.attach();
+    viewer.wait_for("1 connected");
+    let address = first.address();
+    let without_id = address.split("/p2p/").next().unwrap_or_default();
+    viewer.run(&format!("table {without_id}"), "Routing table of ");
+    viewer.terminate();
 }
 
 #[test]
