@@ -71,8 +71,9 @@ pub struct State {
     /// A session timestamp and the matching wall-clock time. If present, this pair is used instead of the session's
     /// start time to convert timestamps, for example after the system clock has changed.
     pub wall_clock_anchor: Option<(Timestamp, SystemTime)>,
-    /// The anchor at the end of each earlier run of the node, oldest first. Timestamps may skip the time between runs.
-    pub earlier_runs: Vec<(Timestamp, SystemTime)>,
+    /// One anchor for each earlier run of the node, taken at its end, oldest first. Each run needs its own, because
+    /// timestamps may leave out the downtime between runs.
+    pub earlier_anchors: Vec<(Timestamp, SystemTime)>,
     /// This node's position in the keyspace.
     pub position: Position,
     /// How many leading bits of a position matter. This is less than [`KEY_BITS`] if the session has short IDs.
@@ -169,7 +170,7 @@ impl State {
             position,
             id_bits: KEY_BITS,
             wall_clock_anchor: None,
-            earlier_runs: Vec::new(),
+            earlier_anchors: Vec::new(),
             listen_addresses: Vec::new(),
             lan_address: None,
             reachability: Vec::new(),
@@ -251,8 +252,8 @@ impl State {
     /// Converts a session timestamp to wall-clock time, if the wall-clock time is known.
     pub fn wall_clock_at(&self, at: Timestamp) -> Option<SystemTime> {
         let session_start = self.session.started.map(|started| (Timestamp::default(), started));
-        let earlier_run = self.earlier_runs.get(self.earlier_runs.partition_point(|(end, _)| *end <= at));
-        let (anchor, anchor_time) = earlier_run.copied().or(self.wall_clock_anchor).or(session_start)?;
+        let earlier = self.earlier_anchors.get(self.earlier_anchors.partition_point(|(end, _)| *end <= at));
+        let (anchor, anchor_time) = earlier.copied().or(self.wall_clock_anchor).or(session_start)?;
         if at >= anchor { anchor_time.checked_add(at.since(anchor)) } else { anchor_time.checked_sub(anchor.since(at)) }
     }
 

@@ -36,8 +36,6 @@ pub(crate) struct Mirror {
     running: HashMap<CommandId, RemoteCommand>,
     /// The peers that the latest step has queried.
     step_recipients: Vec<PeerId>,
-    /// The peer whose routing table was read last.
-    last_table: Option<PeerId>,
 }
 
 /// Estimates the node's time from its latest event. It never runs backward.
@@ -79,7 +77,6 @@ impl Mirror {
             sent: VecDeque::new(),
             running: HashMap::new(),
             step_recipients: Vec::new(),
-            last_table: None,
         };
         (mirror, ObservedState::new(selected))
     }
@@ -113,7 +110,6 @@ impl Mirror {
             Event::Stepped { step, queried_peers } => {
                 self.step_recipients = self.state.borrow().user_query_recipients(*step, queried_peers);
             }
-            Event::RemoteTable(table) => self.last_table = Some(table.peer),
             _ => {}
         }
 
@@ -138,7 +134,7 @@ impl Mirror {
     fn on_command_finished(&mut self, remote_id: CommandId, answer: &mut CommandReply) -> CommandId {
         let Some(own) = self.running.remove(&remote_id) else { return FOREIGN_COMMAND };
         if matches!(own.command, Command::Node(NodeCommand::Ask { query: DirectQuery::Table, .. })) && answer.is_ok() {
-            answer.detail = self.last_table.map(ReplyDetail::TableRead);
+            answer.detail = self.state.borrow().remote_tables.last_read_peer().map(ReplyDetail::TableRead);
         }
         own.command_id
     }

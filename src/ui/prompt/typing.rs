@@ -399,8 +399,8 @@ impl Ui {
         let NoticeKind::CommandResult(reply) = outcome.notice else { return None };
         let peer = match reply.detail {
             Some(ReplyDetail::TableRead(peer)) => peer,
-            // A viewer gets no details, but a table arrives right before its result.
-            None if reply.is_ok() => state.remote_tables.last_read()?,
+            // Replies in a viewer have no `detail`, but the table always arrives just before its reply.
+            None if reply.is_ok() => state.remote_tables.last_read_peer()?,
             _ => return None,
         };
 

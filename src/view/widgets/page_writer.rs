@@ -177,7 +177,7 @@ impl PageWriter {
         self.continuations.add_entry(start..self.lines.len());
     }
 
-    /// Adds lines that count as one entry, however many the width of the page makes them.
+    /// Adds lines as a single entry. After a resize, the scroll position is restored by entry rather than by line.
     pub(crate) fn add_entry(&mut self, lines: impl IntoIterator<Item = Line<'static>>) {
         let start = self.lines.len();
         self.lines.extend(lines);

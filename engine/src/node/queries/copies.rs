@@ -295,7 +295,7 @@ async fn request_from_all(
         .iter()
         .map(|(_, requester)| lenient_timeout(REQUEST_TIMEOUT, requester.connect_and_request(rpc_kind, key)))
         .collect();
-    // Each request opens a connection. They get half of the open file limit, because the swarm may use the other half.
+    // Each request opens its own connection. Use at most half of the open file limit, and leave the rest to the swarm.
     let responses: Vec<_> =
         stream::iter(requests).buffered(open_files::connection_budget(2, usize::MAX)).collect().await;
 

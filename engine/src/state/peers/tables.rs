@@ -43,7 +43,7 @@ impl RemoteTables {
     }
 
     /// Returns the peer whose table was read last.
-    pub fn last_read(&self) -> Option<PeerId> {
+    pub fn last_read_peer(&self) -> Option<PeerId> {
         self.snapshots.last().map(|snapshot| snapshot.table.peer)
     }
 

@@ -82,7 +82,7 @@ fn compare_with_recording(member: &Member) -> Comparison {
         previews: _,
         // These describe the observer instead of the node.
         wall_clock_anchor: _,
-        earlier_runs: _,
+        earlier_anchors: _,
         snapshot_at: _,
         observed_since: _,
         selected_at: _,
